@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
 )
@@ -242,6 +243,18 @@ func put(file string, b []byte, mode fs.FileMode, created *[]string) error {
 	}
 	*created = append(*created, file)
 	return nil
+}
+
+// lockWait is far longer than the agent needs to write all certificates.
+const lockWait = 3 * time.Second
+
+// awaitLock is lockDirs for a running node, whose agent may be writing at this moment.
+func awaitLock(dir string) (unlock func(), err error) {
+	for end := time.Now().Add(lockWait); ; time.Sleep(10 * time.Millisecond) {
+		if unlock, err = lockDirs(dir); !errors.Is(err, syscall.EWOULDBLOCK) || time.Now().After(end) {
+			return unlock, err
+		}
+	}
 }
 
 // lockDirs locks every directory until unlock, or fails at once. Two writers could combine the key

@@ -161,10 +161,10 @@ func renewed(pkiDir string, names []Name, now time.Time, ask Signer) (map[string
 }
 
 // takeRenewed replaces the old certificates. Each new one must match the present key and be valid
-// for longer. The error names the first that does not; that one and those after it stay as they
-// were.
+// for longer, or be its twin. The error names the first that is not; that one and those after it
+// stay as they were.
 func takeRenewed(pkiDir string, certs map[string]string) (renewed []string, err error) {
-	unlock, err := lockDirs(pkiDir)
+	unlock, err := awaitLock(pkiDir)
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +190,7 @@ func takeRenewed(pkiDir string, certs map[string]string) (renewed []string, err 
 		case p.have != both || !samePublic(cs[0].PublicKey, p.key) || !signedBy(cs[0], cs[1:], ca.certs):
 			return renewed, fmt.Errorf("the new certificate does not match %s and this node's CA; the old one stays",
 				KeyFile(pkiDir, k.name))
-		case !cs[0].NotAfter.After(p.certs[0].NotAfter):
+		case !cs[0].NotAfter.After(p.certs[0].NotAfter) && !twins(cs[0], p.certs[0]):
 			return renewed, fmt.Errorf("the new certificate for %s expires on %s, not later than the old one; the old "+
 				"one stays", file, stamp(cs[0].NotAfter))
 		}
@@ -200,4 +200,11 @@ func takeRenewed(pkiDir string, certs map[string]string) (renewed []string, err 
 		renewed = append(renewed, string(k.name))
 	}
 	return renewed, nil
+}
+
+// twins reports whether two renewals have met, as the agent's and a person's can. Dates have whole
+// seconds, and two nodes may have signed, so the later one need not end later.
+func twins(a, b *x509.Certificate) bool {
+	return !a.Equal(b) && life(a) == life(b) && a.NotAfter.Sub(b.NotAfter).Abs() < time.Minute &&
+		a.NotBefore.Sub(b.NotBefore).Abs() < time.Minute
 }

@@ -216,3 +216,24 @@ func TestRenewKeepsAnRSAKey(t *testing.T) {
 		t.Errorf("renewed %q: %v", got, err)
 	}
 }
+
+func TestTwoRenewalsMeet(t *testing.T) {
+	p := Params{PKIDir: t.TempDir() + "/etcd", Node: wire.NodeRef{Name: "cp-1", Address: "127.0.0.11"}}
+	if _, _, err := EnsureNode(p); err != nil {
+		t.Fatal(err)
+	}
+	unlock, err := lockDirs(p.PKIDir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(100*time.Millisecond, unlock)
+	later := time.Now().Add(time.Hour)
+	for _, now := range []time.Time{later, later, later.Add(-time.Second)} {
+		if names, err := Renew(p.PKIDir, Leaves(), now, nil); err != nil || len(names) != len(Leaves()) {
+			t.Fatalf("renewed %v: %v", names, err)
+		}
+	}
+	if _, err := Renew(p.PKIDir, Leaves(), time.Now(), nil); err == nil {
+		t.Error("a clock that is an hour behind has shortened the certificates")
+	}
+}
