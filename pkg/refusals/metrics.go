@@ -8,6 +8,9 @@ var metrics = Group{
 			"How many steps the operator has done, by `step` and `outcome`. `MoveLeader` counts how often " +
 				"leadership was moved on purpose.", "", ""},
 		{"etcd_selfhost_agent_epoch", "The epoch that the node has adopted. All nodes have the same number.", "", ""},
+		{"etcd_selfhost_ca_key_held",
+			"1 where the node has the CA's key. With several nodes the sum should be 2 or more. There is no " +
+				"series under a company's CA.", "", ""},
 		{"etcd_selfhost_automatic_recovery",
 			"1 for the `phase` of the automatic recovery: idle, waits or recovers. There is no series where " +
 				"the policy is Manual.", "", ""},

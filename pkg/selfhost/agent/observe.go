@@ -72,6 +72,7 @@ func (a *Agent) observe(ctx context.Context) wire.Observation {
 	})
 	wg.Go(func() {
 		o.Certs = pki.Inspect(a.id.PKIDir, a.id.Node, proxyIPs(a.id, spec), a.now())
+		o.CAKey = pki.KeyState(a.id)
 		if why := a.admission.NotRenewed(); why != "" {
 			problem("certificates not renewed: %s", why)
 		}

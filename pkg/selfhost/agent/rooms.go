@@ -75,7 +75,7 @@ func (a *Agent) openRooms(cfg Config, rt process.Runtime, kinds map[process.Name
 	})
 	a.admission = &admission.Office{Config: admission.Config{
 		Identity: a.id, Log: a.log, Now: a.now, Journal: a.journal, State: a.store,
-		NoQuorum: a.attic.NoQuorum, Leader: a.attic.Leader, Caller: callerOf,
+		NoQuorum: a.attic.NoQuorum, Leader: a.attic.Leader, Caller: callerOf, GiveKey: a.peers.GiveCAKey,
 		Renew: func(ctx context.Context, in map[string]wire.Renewal) (map[string]string, error) {
 			return a.peers.RenewCerts(ctx, a.nodes.Known(), in)
 		},

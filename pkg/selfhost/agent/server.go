@@ -126,7 +126,7 @@ func (a *Agent) routes() *http.ServeMux {
 	handle(mux, wire.RPCSupport, support.Options{Node: a.id, Executable: a.exe, Now: a.now}.Get)
 	raw(mux, wire.RPCMetrics, metric.Handler(a.watch.Metrics, a.shipper.Metrics, func(add metric.Add) {
 		add("etcd_selfhost_agent_epoch", float64(a.store.Epoch().Number))
-	}).ServeHTTP)
+	}, a.admission.Metrics).ServeHTTP)
 
 	handle(mux, wire.RPCGrantTake, a.grants.Take)
 	handle(mux, wire.RPCGrantDrop, a.grants.Drop)
@@ -171,6 +171,9 @@ func (a *Agent) routes() *http.ServeMux {
 
 	handle(mux, wire.RPCCertDriver, a.admission.SignDriver)
 	handle(mux, wire.RPCCertRenew, a.admission.SignRenewal)
+	handle(mux, wire.RPCCAKey, a.admission.TakeKey)
+	handle(mux, wire.RPCCAHandOver, a.admission.HandOverKey)
+	handle(mux, wire.RPCCATrust, a.admission.Trust)
 	handle(mux, wire.RPCTokens, a.admission.Tokens)
 	handle(mux, wire.RPCTokenCreate, a.admission.CreateToken)
 	handle(mux, wire.RPCTokenDelete, a.admission.DeleteToken)
@@ -221,6 +224,9 @@ func authorized(next http.Handler) http.Handler {
 			fail(w, http.StatusNotFound, fmt.Errorf("this agent does not know %s", r.URL.Path))
 		case !pki.Allowed(r.URL.Path, role):
 			fail(w, http.StatusForbidden, fmt.Errorf("%s %s may not call %s", role, name, r.URL.Path))
+		case pki.NeedsNode(r.URL.Path, *r.TLS):
+			fail(w, http.StatusForbidden, fmt.Errorf("a certificate for a day may not call %s; use a node's own",
+				r.URL.Path))
 		case methods[r.URL.Path] != r.Method:
 			fail(w, http.StatusMethodNotAllowed, fmt.Errorf("%s takes %s", r.URL.Path, methods[r.URL.Path]))
 		default:

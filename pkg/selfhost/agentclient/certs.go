@@ -32,3 +32,20 @@ func (c *Client) RenewCerts(ctx context.Context, nodes []wire.NodeRef,
 	}
 	return nil, err
 }
+
+// GiveCAKey gives the CA's key to the first of nodes that takes it, and returns its name. The client
+// needs an agent's certificate.
+func (c *Client) GiveCAKey(ctx context.Context, nodes []wire.NodeRef, in wire.CAKeyRequest) (string, error) {
+	if len(nodes) == 0 {
+		return "", errors.New("no node can take the CA's key")
+	}
+	var errs []error
+	for _, n := range nodes {
+		_, err := Call(ctx, c, n.Address, wire.RPCCAKey, in)
+		if err == nil {
+			return n.Name, nil
+		}
+		errs = append(errs, fmt.Errorf("%s has not taken the CA's key: %w", n.Name, err))
+	}
+	return "", errors.Join(errs...)
+}

@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"crypto/tls"
 	"slices"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
@@ -16,6 +17,8 @@ type Rule struct {
 var roles = map[wire.Callers][]Role{
 	wire.Drivers:          {RoleDriver},
 	wire.DriversAndAgents: {RoleDriver, RoleAgent},
+	wire.Agents:           {RoleAgent},
+	wire.NodeDrivers:      {RoleDriver},
 	wire.Anyone:           {RoleDriver, RoleAgent, RoleAnyone},
 }
 
@@ -36,4 +39,14 @@ func Allowed(path string, role Role) bool {
 		}
 	}
 	return false
+}
+
+// NeedsNode reports whether path is closed to this caller because its certificate is one of SignDriver.
+// Such a certificate is known by its life: the name in it is the caller's choice, and a renewal
+// keeps the life.
+func NeedsNode(path string, s tls.ConnectionState) bool {
+	return len(s.PeerCertificates) > 0 && life(s.PeerCertificates[0]) == DriverLife &&
+		slices.ContainsFunc(wire.RPCs(), func(r wire.RPC) bool {
+			return r.Path == path && r.Callers == wire.NodeDrivers
+		})
 }

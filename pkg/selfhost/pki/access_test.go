@@ -64,9 +64,11 @@ func TestAllowed(t *testing.T) {
 	joining := []string{wire.PathJoinCA, wire.PathJoin}
 	agents := append([]string{wire.PathObserve, wire.PathJournal, wire.PathFence, wire.PathHold, wire.PathCloseDrain,
 		wire.PathEvidence, wire.PathMetrics, wire.PathBackup, wire.PathCertRenew, wire.PathLog}, joining...)
+	onlyAgents := []string{"/v1/ca/key", "/v1/ca/trust"}
+	agents = append(agents, onlyAgents...)
 	for _, r := range Rules() {
-		if !Allowed(r.Path, RoleDriver) {
-			t.Errorf("%s: not for a driver", r.Path)
+		if got, want := Allowed(r.Path, RoleDriver), !slices.Contains(onlyAgents, r.Path); got != want {
+			t.Errorf("%s: for a driver %t, want %t", r.Path, got, want)
 		}
 		if got, want := Allowed(r.Path, RoleAgent), slices.Contains(agents, r.Path); got != want {
 			t.Errorf("%s: for an agent %t, want %t", r.Path, got, want)

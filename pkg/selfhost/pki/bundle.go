@@ -34,6 +34,8 @@ type Bundle struct {
 	// CAKey is set only if it was asked for.
 	CAKey  string           `json:"caKey,omitempty"`
 	Leaves map[Name]PEMPair `json:"leaves,omitempty"`
+	// CAKeyDeclined: the node is not to get the key later either.
+	CAKeyDeclined bool `json:"caKeyDeclined,omitempty"`
 	// Targets are the first targets of the node's proxy. If nil, it gets them later.
 	Targets *wire.Targets `json:"targets,omitempty"`
 	// Claim is the state directory that uses this file (UnpackFile). Spent: it was used, and the
@@ -151,6 +153,9 @@ func (b *Bundle) files(pkiDir string) ([]file, error) {
 			return nil, bad(CA, errors.New("key and certificate do not match"))
 		}
 		out = append(out, file{KeyFile(pkiDir, CA), []byte(b.CAKey), modeKey})
+	}
+	if b.CAKeyDeclined {
+		out = append(out, file{declinedFile(pkiDir), []byte(declinedText), modeCert})
 	}
 	out = append(out, file{CertFile(pkiDir, CA), []byte(b.CACert), modeCert})
 	if len(b.Leaves) > len(leaves) {

@@ -36,7 +36,7 @@ func readCA(pkiDir string) (authority, error) {
 	}
 	a := authority{certs: p.certs, key: p.key, have: p.have}
 	for _, c := range p.certs {
-		if !c.IsCA || c.KeyUsage != 0 && c.KeyUsage&x509.KeyUsageCertSign == 0 {
+		if notCA(c) {
 			return a, fmt.Errorf("%s: certificate %q is not a CA; put the CA that signs etcd's certificates there",
 				certFile, c.Subject)
 		}
@@ -48,6 +48,10 @@ func readCA(pkiDir string) (authority, error) {
 		}
 	}
 	return a, nil
+}
+
+func notCA(c *x509.Certificate) bool {
+	return !c.IsCA || c.KeyUsage != 0 && c.KeyUsage&x509.KeyUsageCertSign == 0
 }
 
 // canSign returns why the CA cannot sign now, with the file's name.
@@ -69,7 +73,10 @@ func (a authority) canSign(pkiDir string, now time.Time) error {
 	return nil
 }
 
-// selfSign makes the CA certificate. It has the same subject as kubeadm's.
+// caName is the common name of a CA that this program or kubeadm has made.
+const caName = "etcd-ca"
+
+// selfSign makes the CA certificate.
 func selfSign(key crypto.Signer, now time.Time, life time.Duration) (*x509.Certificate, []byte, error) {
 	sn, err := serial()
 	if err != nil {
@@ -77,7 +84,7 @@ func selfSign(key crypto.Signer, now time.Time, life time.Duration) (*x509.Certi
 	}
 	t := &x509.Certificate{
 		SerialNumber:          sn,
-		Subject:               pkix.Name{CommonName: "etcd-ca"},
+		Subject:               pkix.Name{CommonName: caName},
 		NotBefore:             now.Add(-Backdate),
 		NotAfter:              now.Add(life),
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment,

@@ -133,6 +133,7 @@ func (b *Bundle) Requests() (map[string]string, error) {
 // writes.
 func (b *Bundle) Complete(r wire.JoinReply, now time.Time) {
 	b.Made, b.CACert, b.CAKey, b.Identity.Ports, b.Targets = now.UTC(), r.CACert, r.CAKey, r.Ports, r.Targets
+	b.CAKeyDeclined = r.CAKeyDeclined
 	for n, l := range b.Leaves {
 		l.Cert = r.Certs[string(n)]
 		b.Leaves[n] = l

@@ -29,7 +29,7 @@ func replace(p Params, b *Bundle, dry bool, which func() []kind) (replaced []str
 	if err := p.check(); err != nil {
 		return nil, err
 	}
-	unlock, err := lockDirs(p.PKIDir)
+	unlock, err := awaitLock(p.PKIDir)
 	if err != nil {
 		return nil, err
 	}

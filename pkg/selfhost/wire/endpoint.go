@@ -34,6 +34,10 @@ const (
 	Drivers          Callers = "drivers"
 	DriversAndAgents Callers = "drivers, agents"
 	Anyone           Callers = "anyone" // without a certificate: the agent asks for a token instead
+	// Agents and NodeDrivers keep out the operator, whose certificate lies in a Secret. NodeDrivers are
+	// all drivers but those with a certificate for a day.
+	Agents      Callers = "agents"
+	NodeDrivers Callers = "drivers of nodes"
 )
 
 // Deadlines of RPCs.

@@ -99,6 +99,8 @@ type JoinReply struct {
 	CACert string            `json:"caCert"`
 	CAKey  string            `json:"caKey,omitempty"`
 	Certs  map[string]string `json:"certs"`
+	// CAKeyDeclined: the token withholds the CA's key.
+	CAKeyDeclined bool `json:"caKeyDeclined,omitempty"`
 	// Nodes of the stored spec.
 	Nodes []NodeRef `json:"nodes,omitempty"`
 	// Targets are the targets of the answering node's proxy. The new node's proxy begins with them.

@@ -36,6 +36,7 @@ type Observation struct {
 	Proxy      *ProxyStatus `json:"proxy,omitempty"`
 	Tombstones []Tombstone  `json:"tombstones,omitempty"`
 	Certs      []CertStatus `json:"certs,omitempty"`
+	CAKey      CAKeyState   `json:"caKeyState,omitempty"`
 	Disk       Disk         `json:"disk"`
 	Problems   []string     `json:"problems,omitempty"` // what the agent could not read
 	// Loops are the agent's regular tasks, each with the result of its last run.

@@ -126,9 +126,15 @@ var (
 		"Signs a driver certificate that is valid for a day.")
 	RPCCertRenew = post[RenewRequest, RenewReply](PathCertRenew, DriversAndAgents, ActDeadline,
 		"Signs the calling node's certificates again, with new dates.")
+	RPCCAKey = post[CAKeyRequest, Reply]("/v1/ca/key", Agents, ActDeadline,
+		"Stores the key of a CA that the node trusts.")
+	RPCCAHandOver = post[HandOverRequest, Reply]("/v1/ca/hand-over", Drivers, SlowDeadline,
+		"Sends the CA's key to the agent of another node; the caller does not see it.")
+	RPCCATrust = post[TrustRequest, Reply]("/v1/ca/trust", Agents, ActDeadline,
+		"Adds a new CA to the node's ca.crt.")
 	RPCTokens = get[TokensReply](PathTokens, "", Drivers, ActDeadline,
 		"Lists the join tokens that this agent made.")
-	RPCTokenCreate = post[TokenRequest, TokenReply](PathTokenCreate, Drivers, ActDeadline,
+	RPCTokenCreate = post[TokenRequest, TokenReply](PathTokenCreate, NodeDrivers, ActDeadline,
 		"Makes a join token.")
 	RPCTokenDelete = post[TokenDeleteRequest, Reply](PathTokenDelete, Drivers, ActDeadline,
 		"Deletes a join token.")

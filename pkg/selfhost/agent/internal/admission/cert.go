@@ -43,9 +43,8 @@ func (o *Office) SignRenewal(ctx context.Context, in wire.RenewRequest) (wire.Re
 		return out, err
 	}
 	caller := o.Caller(ctx)
-	if o.removed(caller) {
-		return out, o.Identity.Refusal("NodeUnknown", "node "+caller+", whose member was removed",
-			"a node of this cluster; let it join again (`bootstrap token create`)", "")
+	if err := o.belongs(caller); err != nil {
+		return out, err
 	}
 	var err error
 	if out.Certs, err = pki.SignRenewals(o.Identity.PKIDir, in.Certs, false, o.Now()); errors.Is(err,
@@ -57,6 +56,14 @@ func (o *Office) SignRenewal(ctx context.Context, in wire.RenewRequest) (wire.Re
 	}
 	return out, o.Journal.Append(wire.JournalEntry{Step: "SignRenewal", By: "agent", Outcome: "ok",
 		Why: "asked by " + caller, Evidence: fmt.Sprintf("%d certificates", len(out.Certs))})
+}
+
+func (o *Office) belongs(node string) error {
+	if o.removed(node) {
+		return o.Identity.Refusal("NodeUnknown", "node "+node+", whose member was removed",
+			"a node of this cluster; let it join again (`bootstrap token create`)", "")
+	}
+	return nil
 }
 
 // removed says whether the node had a member that was removed for good, and no spec has named it since.

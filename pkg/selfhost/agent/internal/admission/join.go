@@ -53,6 +53,7 @@ func (o *Office) Join(ctx context.Context, in wire.JoinRequest) (wire.JoinReply,
 	if out.CACert, err = pki.CACert(o.Identity.PKIDir); err != nil {
 		return out, err
 	}
+	out.CAKeyDeclined = !ts[i].WithCAKey
 	if ts[i].WithCAKey {
 		if out.CAKey, err = pki.CAKey(o.Identity.PKIDir); err != nil {
 			return out, err

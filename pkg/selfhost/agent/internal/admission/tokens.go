@@ -42,6 +42,8 @@ type Config struct {
 	Leader func(context.Context) *wire.EtcdStatus
 	// Renew asks the other nodes to sign certificates of this one anew.
 	Renew func(context.Context, map[string]wire.Renewal) (map[string]string, error)
+	// GiveKey sends the CA's key to the agent of the first node that takes it, and names that node.
+	GiveKey func(context.Context, []wire.NodeRef, wire.CAKeyRequest) (string, error)
 	// Caller is the name of the node whose certificate a call came with.
 	Caller func(context.Context) string
 }
