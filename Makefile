@@ -125,7 +125,7 @@ quick: ## seconds: the unit tests that start no process, for the minute between 
 # waits longest goes first.
 .PHONY: test
 test: build ## units, stories, walks, and one real run on the embedded etcd; builds nothing but this repository
-	go test -vet=off ./pkg/selfhost/restore $(call packages,cmd docs internal pkg release)
+	go test -vet=off ./pkg/selfhost/restore $(call packages,cmd docs internal pkg release test/capped)
 	go test -vet=off -count=1 ./test/integration
 
 # Tests behind the build tag "kube" need a kube-apiserver, an etcd or a packager that is built from
