@@ -1,6 +1,7 @@
 package thisnode
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"filippo.io/age"
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/archive"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/restore"
@@ -109,12 +111,11 @@ func AgeKeys(path string) ([]age.Identity, error) {
 	if path == "" {
 		return nil, nil
 	}
-	file, err := os.Open(path)
+	file, err := limits.KeyFile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	ids, err := archive.Identities(file)
+	ids, err := archive.Identities(bytes.NewReader(file))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"filippo.io/age"
 
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
@@ -34,7 +34,7 @@ func Recipients(text string) ([]age.Recipient, error) {
 // ReadRecipients reads a file of age public keys, of which there is at least one, and gives
 // them as text too.
 func ReadRecipients(path string) (keys []string, to []age.Recipient, err error) {
-	b, err := os.ReadFile(path)
+	b, err := limits.KeyFile.ReadFile(path)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -55,7 +55,7 @@ func ReadRecipients(path string) (keys []string, to []age.Recipient, err error) 
 
 // Identities reads age secret keys ("AGE-SECRET-KEY-1…"), as age-keygen writes them.
 func Identities(r io.Reader) ([]age.Identity, error) {
-	b, err := io.ReadAll(io.LimitReader(r, smallMost))
+	b, err := limits.KeyFile.ReadAll(r)
 	if err != nil {
 		return nil, fmt.Errorf("age identities: %w", err)
 	}

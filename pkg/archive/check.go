@@ -9,6 +9,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // Finding is one thing that an archive needs of the place where it lies.
@@ -220,7 +222,7 @@ func (c *checking) large(ctx context.Context) []Finding {
 	r, whole, err := c.s.read(ctx, c.parts, size-int64(len(smallText)), int64(len(smallText)))
 	if err == nil {
 		var data []byte
-		data, err = io.ReadAll(r)
+		data, err = limits.ArchiveDocument.ReadAll(r)
 		r.Close()
 		if err == nil && (whole != size || !bytes.Equal(data, smallText)) {
 			err = fmt.Errorf("its end is not what was written; it has %d bytes of %d", whole, size)

@@ -3,6 +3,7 @@ package archive
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,12 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"filippo.io/age"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // KindCompanion is an object beside the database: the files that a bare node needs to
@@ -22,13 +26,6 @@ const KindCompanion = "companion"
 const companions = "companions/"
 
 var companionName = regexp.MustCompile(`^([0-9]{10})-([0-9]{13})-([0-9a-f]{16})\.companion$`)
-
-// A companion has keys, certificates and manifests. What claims to be larger is none, and is
-// not unpacked into memory: who may write to the bucket need not be a friend.
-const (
-	CompanionFileMost = 4 << 20
-	companionMost     = 128 << 20
-)
 
 // File is one file of a companion.
 type File struct {
@@ -57,7 +54,10 @@ func (s *Store) PutCompanion(ctx context.Context, t Timeline, files []File, to [
 	h := Header{Kind: KindCompanion, Epoch: t.Epoch, ClusterID: t.ClusterID, Written: time.Now().UTC()}
 	var body, out bytes.Buffer
 	w := tar.NewWriter(&body)
-	for _, f := range files {
+	for i, f := range files {
+		if err := fits(i+1, f.Path, int64(len(f.Data))); err != nil {
+			return Companion{}, fmt.Errorf("write a companion: %w", err)
+		}
 		if err := w.WriteHeader(&tar.Header{Name: f.Path, Mode: f.Mode, Size: int64(len(f.Data)),
 			Format: tar.FormatPAX}); err != nil {
 			return Companion{}, fmt.Errorf("write a companion: %s: %w", f.Path, err)
@@ -69,10 +69,7 @@ func (s *Store) PutCompanion(ctx context.Context, t Timeline, files []File, to [
 	if err := w.Close(); err != nil {
 		return Companion{}, fmt.Errorf("write a companion: %w", err)
 	}
-	if h.Bytes = int64(body.Len()); h.Bytes > companionMost {
-		return Companion{}, fmt.Errorf("write a companion: %d bytes of files, expected %d at most", h.Bytes,
-			companionMost)
-	}
+	h.Bytes = int64(body.Len())
 	hash, err := encode(&out, h, to, func(w io.Writer) error { _, err := body.WriteTo(w); return err })
 	if err != nil {
 		return Companion{}, err
@@ -98,41 +95,73 @@ func (s *Store) Companions(ctx context.Context) ([]Companion, error) {
 	return out, nil
 }
 
-// ReadCompanion opens one. Errors: Locked without the right key, Damaged, the store's.
+// ReadCompanion is OpenCompanion without the header.
 func (s *Store) ReadCompanion(ctx context.Context, c Companion, keys []age.Identity) ([]File, error) {
+	_, files, err := s.OpenCompanion(ctx, c, keys)
+	return files, err
+}
+
+// OpenCompanion reads one. Errors: Locked without the right key, Damaged, Foreign, the store's.
+func (s *Store) OpenCompanion(ctx context.Context, c Companion, keys []age.Identity) (Header, []File, error) {
 	r, size, err := s.read(ctx, c.Key, 0, -1)
 	if err != nil {
-		return nil, err
+		return Header{}, nil, err
 	}
 	defer r.Close()
 	var files []File
-	var sum int64
-	p, err := readObject(c.Key, r, size, keys, func(_ Header, body io.Reader) error {
-		t := tar.NewReader(body)
-		for {
-			h, err := t.Next()
-			if errors.Is(err, io.EOF) {
-				return nil
-			}
-			if err != nil {
-				return &Error{Damaged, c.Key, err}
-			}
-			if sum += h.Size; h.Typeflag != tar.TypeReg || h.Size > CompanionFileMost || sum > companionMost {
-				return &Error{Damaged, c.Key, fmt.Errorf("%q of %d bytes, expected a file of %d at most, and %d in all",
-					h.Name, h.Size, CompanionFileMost, companionMost)}
-			}
-			data, err := io.ReadAll(t)
-			if err != nil {
-				return &Error{Damaged, c.Key, err}
-			}
-			files = append(files, File{Path: h.Name, Mode: h.Mode, Data: data})
+	p, err := readObject(c.Key, r, size, keys, func(h Header, body io.Reader) (err error) {
+		if h.Kind != KindCompanion || h.Epoch != c.Epoch {
+			return &Error{Foreign, c.Key, fmt.Errorf("it is a %s of epoch %d", h.Kind, h.Epoch)}
 		}
+		if !slices.Contains(h.Encoding, "age") {
+			return &Error{Foreign, c.Key, errors.New("it is not encrypted, so this program did not write it")}
+		}
+		if files, err = readFiles(body, h.Bytes); err != nil {
+			return cutOff(c.Key, err)
+		}
+		return nil
 	})
 	if err != nil {
-		return nil, s.storeError(c.Key, err)
+		return Header{}, nil, s.storeError(c.Key, err)
 	}
-	if p.header.Kind != KindCompanion || p.header.Epoch != c.Epoch {
-		return nil, &Error{Foreign, c.Key, fmt.Errorf("it is a %s of epoch %d", p.header.Kind, p.header.Epoch)}
+	return p.header, files, nil
+}
+
+// readFiles unpacks a companion's body, which has left bytes.
+func readFiles(body io.Reader, left int64) (files []File, err error) {
+	seen := map[string]bool{}
+	for t := tar.NewReader(body); ; {
+		h, err := t.Next()
+		if errors.Is(err, io.EOF) {
+			return files, nil
+		}
+		if err == nil {
+			err = fits(len(files)+1, h.Name, h.Size)
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case h.Typeflag != tar.TypeReg:
+			return nil, fmt.Errorf("%q is a link, a device or a folder; a companion has only files", h.Name)
+		case seen[h.Name]:
+			return nil, fmt.Errorf("it has %q twice", h.Name)
+		case h.Size > left: // tar fills the holes of a sparse file
+			return nil, fmt.Errorf("%q is larger than the rest of the companion", h.Name)
+		}
+		f := File{Path: h.Name, Mode: h.Mode, Data: make([]byte, h.Size)}
+		if _, err := io.ReadFull(t, f.Data); err != nil {
+			return nil, err
+		}
+		files, seen[h.Name], left = append(files, f), true, left-h.Size
 	}
-	return files, nil
+}
+
+// fits holds the nth file of a companion against the limits.
+func fits(n int, name string, size int64) error {
+	if err := cmp.Or(limits.CompanionFiles.Check(int64(n)), limits.CompanionFile.Check(size),
+		limits.CompanionPath.Check(int64(len(name))),
+		limits.CompanionDepth.Check(int64(strings.Count(name, "/")))); err != nil {
+		return fmt.Errorf("%.200q: %w", name, err)
+	}
+	return nil
 }

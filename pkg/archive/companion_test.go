@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"filippo.io/age"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // A companion is refused unencrypted, opened by its key alone, and never shows its
@@ -49,13 +51,9 @@ func TestCompanion(t *testing.T) {
 	if _, err := f.ReadCompanion(t.Context(), all[0], []age.Identity{other}); !Is(err, Locked) {
 		t.Errorf("another's key: %v", err)
 	}
-	big, err := f.PutCompanion(t.Context(), f.t, []File{{"/etc/big", 0o600, make([]byte, CompanionFileMost+1)}},
-		[]age.Recipient{id.Recipient()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.ReadCompanion(t.Context(), big, []age.Identity{id}); !Is(err, Damaged) {
-		t.Errorf("zeros that unpack to more than a companion's file has: %v", err)
+	if _, err := f.PutCompanion(t.Context(), f.t, []File{{"/etc/big", 0o600, make([]byte, 4<<20+1)}},
+		[]age.Recipient{id.Recipient()}); !errors.Is(err, limits.CompanionFile.Err()) {
+		t.Errorf("a file that nobody would read: %v", err)
 	}
 	raw[len(raw)/2] ^= 1
 	if err := os.WriteFile(f.dir+"/"+c.Key, raw, 0o600); err != nil {

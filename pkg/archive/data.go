@@ -9,18 +9,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"filippo.io/age"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
-)
 
-const (
-	// entryMost bounds one entry; etcd takes requests of 1.5 MiB, settable.
-	entryMost = 256 << 20
-	// entriesMost bounds those before a segment's last one together: a shipper ends a segment
-	// with the entry that makes it large enough, at a few MiB.
-	entriesMost = 64 << 20
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // entriesAhead bounds the room that is made for as many entries as a header names.
@@ -77,9 +72,6 @@ func (s *Store) ReadSegment(ctx context.Context, t Timeline, o Object, keys []ag
 }
 
 func readEntries(h Header, body io.Reader) ([]*raftpb.Entry, error) {
-	if h.Bytes > segmentMost {
-		return nil, fmt.Errorf("%d bytes of entries, a segment has %d at most", h.Bytes, segmentMost)
-	}
 	in := bufio.NewReader(body)
 	out := make([]*raftpb.Entry, 0, min(h.Last-h.First+1, entriesAhead))
 	var data []byte // one for all: decoding copies
@@ -96,9 +88,10 @@ func readEntries(h Header, body io.Reader) ([]*raftpb.Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		if n > entryMost || size > entriesMost {
-			return nil, fmt.Errorf("entry %d of %d bytes behind %d bytes of others: a segment has %d at most before "+
-				"its last entry", next, n, size, entriesMost)
+		// The header was held against the limits.
+		if next > h.Last || n > uint64(h.Bytes)-size {
+			return nil, fmt.Errorf("entry %d of %d bytes, its header says %d bytes up to entry %d", next, n, h.Bytes,
+				h.Last)
 		}
 		size += n
 		data = slices.Grow(data[:0], int(n))[:n]
@@ -184,7 +177,7 @@ func (s *Store) ReadFull(ctx context.Context, t Timeline, o Object, keys []age.I
 // ReadHeader reads an object's header alone: nothing of it is verified but that
 // it is of t and of its name.
 func (s *Store) ReadHeader(ctx context.Context, t Timeline, o Object) (Header, error) {
-	r, _, err := s.read(ctx, o.Key, 0, min(o.Size, headerMost))
+	r, _, err := s.read(ctx, o.Key, 0, min(o.Size, headerRange(o.Key)))
 	if Is(err, Missing) && o.Kind != KindFull { // merged meanwhile?
 		return s.contents(ctx, t, o, func(contained) (bool, error) { return true, nil })
 	}
@@ -199,6 +192,14 @@ func (s *Store) ReadHeader(ctx context.Context, t Timeline, o Object) (Header, e
 	return p.header, o.matches(t, p.header)
 }
 
+// headerRange is how many bytes of an object are asked for to get its header.
+func headerRange(key string) int64 {
+	if strings.HasSuffix(key, ".seg") { // only these note thousands of moments
+		return limits.ObjectHeader.Most + int64(overhead)
+	}
+	return limits.ArchiveDocument.Most
+}
+
 // Moments are all that an object notes. Of a merged one the header has a few, and the rest is
 // in its segments: all of it is read.
 func (s *Store) Moments(ctx context.Context, t Timeline, o Object) (out []Checkpoint, err error) {
@@ -207,6 +208,9 @@ func (s *Store) Moments(ctx context.Context, t Timeline, o Object) (out []Checkp
 		return h.Checkpoints, err
 	}
 	_, err = s.contents(ctx, t, o, func(c contained) (bool, error) {
+		if err := limits.MergedMoments.Check(int64(len(out) + len(c.header.Checkpoints))); err != nil {
+			return false, &Error{Damaged, o.Key, err}
+		}
 		out = append(out, c.header.Checkpoints...)
 		return true, nil
 	})

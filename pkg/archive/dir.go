@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -104,8 +105,26 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
+var errNoFile = errors.New("it is a pipe or a device")
+
+// openFile opens a regular file or a folder. A plain open of a pipe waits until somebody writes.
+func openFile(r *os.Root, name string) (*os.File, error) {
+	f, err := r.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, err
+	}
+	st, err := f.Stat()
+	if err == nil && !st.Mode().IsRegular() && !st.IsDir() {
+		err = errNoFile
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
 func syncFolder(r *os.Root, name string) error {
-	f, err := r.Open(name)
+	f, err := openFile(r, name)
 	if err != nil {
 		return err
 	}
@@ -118,7 +137,10 @@ func (d *directory) get(_ context.Context, key string, from, n int64) (io.ReadCl
 		return nil, 0, err
 	}
 	defer r.Close()
-	f, err := r.Open(key)
+	f, err := openFile(r, key)
+	if errors.Is(err, errNoFile) {
+		return nil, 0, &Error{Damaged, key, err}
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, &Error{Missing, key, err}
 	}
@@ -245,7 +267,7 @@ type entry struct {
 // readFolder gives what lies in a folder, in order. Of a million names no more are held than
 // are wanted.
 func readFolder(r *os.Root, in listing, prefix string) ([]entry, error) {
-	f, err := r.Open(cmp.Or(strings.TrimSuffix(prefix, "/"), "."))
+	f, err := openFile(r, cmp.Or(strings.TrimSuffix(prefix, "/"), "."))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // directory is a bucket in a directory. Objects are files, a key's "/" is the path's.
@@ -63,7 +64,7 @@ func (d *directory) open() (*os.Root, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	what := "directory " + d.path
-	r, err := os.OpenRoot(d.path)
+	r, err := os.OpenRoot(d.path + "/") // with the slash, the open of a pipe fails and does not wait
 	if err != nil {
 		kind := Unreachable
 		if d.is == nil && errors.Is(err, fs.ErrNotExist) {
@@ -125,12 +126,12 @@ func (d *directory) inhabited(r *os.Root) error {
 }
 
 func readSmall(r *os.Root, name string) ([]byte, error) {
-	f, err := r.Open(name)
+	f, err := openFile(r, name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, smallMost))
+	return limits.ArchiveDocument.ReadAll(f)
 }
 
 // onOwnDisk names a folder of this machine that lies on the same filesystem, "" where none does.

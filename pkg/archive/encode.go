@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
@@ -11,6 +12,8 @@ import (
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // encode writes one object: header, then what body writes, compressed and, with
@@ -32,6 +35,9 @@ func encode(w io.Writer, h Header, to []age.Recipient, body func(io.Writer) erro
 	head, err := json.Marshal(h)
 	if err != nil {
 		return Hash{}, err
+	}
+	if err := cmp.Or(limits.ObjectHeader.Check(int64(len(head))), limits.DocumentItems.CheckJSON(head)); err != nil {
+		return Hash{}, fmt.Errorf("write an archive object: %w", err)
 	}
 	sum := sha256.New()
 	out := io.MultiWriter(w, sum)
@@ -77,8 +83,8 @@ var (
 	decoders = sync.Pool{New: func() any {
 		// Its own checksum says nothing that a SHA-256 does not, and would keep back what of a
 		// damaged merged object is whole.
-		z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8<<20),
-			zstd.IgnoreChecksum(true))
+		z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.IgnoreChecksum(true),
+			zstd.WithDecoderMaxWindow(uint64(limits.ZstdWindow.Most)))
 		if err != nil {
 			panic(err)
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // EnvFile names the variable that tells this package where a node's file of credentials is:
@@ -38,7 +40,7 @@ func ReadEnv(path string) ([]string, error) {
 		return nil, fmt.Errorf("%s may be read by others (mode %04o), and holds the archive's credentials: chmod 600 it",
 			path, st.Mode().Perm())
 	}
-	b, err := os.ReadFile(path)
+	b, err := limits.KeyFile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

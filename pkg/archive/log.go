@@ -10,6 +10,8 @@ import (
 	"filippo.io/age"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // logAtOnce is how many segments are read at the same time: not merged yet, an hour of log is
@@ -107,11 +109,11 @@ func above(all []*raftpb.Entry, index uint64) []*raftpb.Entry {
 	return all
 }
 
-// opened reads an object, and unpacks it where it is one segment: others are beside it.
+// opened reads an object, and unpacks it where it is one small segment: others are beside it.
 func (s *Store) opened(t Timeline, keys []age.Identity) reader {
 	return func(ctx context.Context, o Object, use func(contained) (bool, error)) error {
 		_, err := s.contents(ctx, t, o, func(c contained) (bool, error) {
-			if o.Kind == KindSegment {
+			if o.Kind == KindSegment && c.header.unpacked() <= limits.ReadAhead.Most {
 				seg, err := c.entries(o.Key, keys)
 				if err != nil {
 					return false, err
@@ -124,11 +126,17 @@ func (s *Store) opened(t Timeline, keys []age.Identity) reader {
 	}
 }
 
+// unpacked is about the memory that a segment's entries take.
+func (h *Header) unpacked() int64 {
+	const emptyEntry = 128
+	return h.Bytes + int64(h.Last-h.First+1)*emptyEntry
+}
+
 // reader gives the segments of an object.
 type reader func(ctx context.Context, o Object, use func(contained) (more bool, err error)) error
 
-// ahead reads objects that are one segment before they are asked for. What is merged comes as
-// it is read.
+// ahead reads objects that are one segment before they are asked for. What is merged, or not
+// known to be small, comes as it is read.
 func ahead(ctx context.Context, objects []Object, read reader) func(i int, use func(contained) (bool, error)) error {
 	type answer struct {
 		c   contained
@@ -138,7 +146,7 @@ func ahead(ctx context.Context, objects []Object, read reader) func(i int, use f
 	return func(i int, use func(contained) (bool, error)) error {
 		for ; begun < min(len(objects), i+logAtOnce); begun++ {
 			o := objects[begun]
-			if o.Kind == KindMerged {
+			if o.Kind == KindMerged || o.Size == 0 || o.Size > limits.ReadAhead.Most {
 				continue
 			}
 			done := make(chan answer, 1)

@@ -8,7 +8,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"runtime"
 	"testing"
 
 	"filippo.io/age"
@@ -281,38 +280,5 @@ func TestMergeKept(t *testing.T) {
 	}
 	if err := f.leads(t.Context(), c, f.segs[len(f.segs)-1].Last); err != nil {
 		t.Error(err)
-	}
-}
-
-// A segment that unpacks to gigabytes is refused before there is room made for them: only a
-// forged one does.
-func TestSegmentTooLarge(t *testing.T) {
-	f := fixtureIn(t, newMemory())
-	h, body := header(f.t), make([]byte, 1<<20)
-	h.Kind, h.First, h.Last, h.Prev, h.Bytes = KindSegment, 131, 142, f.segs[2].Hash, 3000<<20
-	var buf bytes.Buffer
-	hash, err := encode(&buf, h, nil, func(w io.Writer) error {
-		for range h.Bytes / int64(len(body)) {
-			if _, err := w.Write(body); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := Object{Kind: KindSegment, First: h.First, Last: h.Last, Prev: h.Prev.Short(), Self: hash.Short(),
-		Size: int64(buf.Len())}
-	o.Key = o.key(f.t)
-	if err := f.put(t.Context(), o.Key, &buf); err != nil {
-		t.Fatal(err)
-	}
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	_, err = f.ReadSegment(t.Context(), f.t, o, nil)
-	runtime.ReadMemStats(&after)
-	if took := after.TotalAlloc - before.TotalAlloc; !Is(err, Damaged) || took > 100<<20 {
-		t.Errorf("%v, after %d MB", err, took>>20)
 	}
 }

@@ -11,14 +11,13 @@ import (
 	"io"
 
 	"filippo.io/age"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // KindMerged is an object that holds neighbouring segments, byte for byte: so each keeps its
 // hash, and what follows it names the last one's as before. Nothing is decrypted for it.
 const KindMerged = "merged"
-
-// segmentMost bounds the object of a segment: it is read into memory.
-const segmentMost = entryMost + entriesMost
 
 // contained is a segment as it was written, and its hash was compared.
 type contained struct {
@@ -80,23 +79,27 @@ func lengthContained(raw []byte) int64 {
 }
 
 // readContained reads the next segment, whose hash is still to be compared; io.EOF behind the last.
-func readContained(in *bufio.Reader) (raw []byte, err error) {
+// all is the size of the whole body.
+func readContained(in *bufio.Reader, all int64) (raw []byte, err error) {
 	size, err := binary.ReadUvarint(in)
 	if errors.Is(err, io.EOF) {
 		return nil, io.EOF
 	}
-	if err == nil && size > segmentMost {
-		err = fmt.Errorf("a segment has %d at most", segmentMost)
+	if err == nil && size > uint64(limits.SegmentSize.Most) {
+		err = limits.SegmentSize.Err()
 	}
-	var buf bytes.Buffer // grows with what comes, not by what is said
+	if err == nil && size > uint64(all) {
+		err = io.ErrUnexpectedEOF
+	}
 	if err == nil {
-		_, err = io.CopyN(&buf, in, int64(size))
+		raw = make([]byte, size, size+sha256.Size) // a buffer that grows would take three times as much
+		_, err = io.ReadFull(in, raw)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("a segment of %d bytes: %w", size, noEnd(err))
 	}
-	sum := sha256.Sum256(buf.Bytes())
-	return append(buf.Bytes(), sum[:]...), nil
+	sum := sha256.Sum256(raw)
+	return append(raw, sum[:]...), nil
 }
 
 // noEnd is an error of what ends too early.
@@ -194,6 +197,10 @@ func (s *Store) unpack(ctx context.Context, t Timeline, o Object, use func(conta
 		}
 		return p.header, s.storeError(o.Key, err)
 	}
+	if o.Size > 0 && size > max(o.Size, limits.ReadAhead.Most) { // it may be one of many that are read ahead
+		return Header{}, &Error{Unreachable, o.Key, fmt.Errorf("it was listed with %d bytes, and comes with %d: %w",
+			o.Size, size, limits.ReadAhead.Err())}
+	}
 	raw, err := readRaw(o.Key, r, size)
 	if err != nil {
 		return Header{}, s.storeError(o.Key, err)
@@ -211,8 +218,8 @@ func (s *Store) unpack(ctx context.Context, t Timeline, o Object, use func(conta
 
 // readRaw reads a whole object, for which no more room is made than there are bytes.
 func readRaw(what string, r io.Reader, size int64) ([]byte, error) {
-	if size > segmentMost {
-		return nil, &Error{Damaged, what, fmt.Errorf("%d bytes, a segment has %d at most", size, segmentMost)}
+	if err := limits.SegmentSize.Check(size); err != nil {
+		return nil, &Error{Damaged, what, fmt.Errorf("%d bytes: %w", size, err)}
 	}
 	var raw bytes.Buffer
 	if _, err := io.Copy(&raw, io.LimitReader(r, size)); err != nil {
@@ -230,7 +237,7 @@ func unpackMerged(t Timeline, o Object, h Header, body io.Reader, use func(conta
 	in := bufio.NewReaderSize(body, 1<<16)
 	at, prev, before := h.First, h.Prev, contained{}
 	for n := 0; ; n++ {
-		raw, err := readContained(in)
+		raw, err := readContained(in, h.Bytes)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return &Error{Damaged, o.Key, fmt.Errorf("at entry %d: %w", at, err)}
 		}

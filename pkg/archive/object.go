@@ -12,6 +12,8 @@ import (
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // Hash names an object: SHA-256 over everything before its last 32 bytes, which
@@ -101,8 +103,7 @@ type Header struct {
 }
 
 const (
-	magic      = "ESHARCH1"
-	headerMost = 1 << 20
+	magic = "ESHARCH1"
 	// overhead is the least that an object has.
 	overhead = len(magic) + 4 + sha256.Size
 )
@@ -112,13 +113,14 @@ func (h *Header) timeline() Timeline {
 	return Timeline{Epoch: h.Epoch, ClusterID: h.ClusterID, Branch: h.Branch}
 }
 
+// check is asked before a body is written or unpacked.
 func (h *Header) check() error {
 	switch {
 	case h.Kind == KindCompanion:
 		if h.Epoch == 0 || h.ClusterID == "" || h.Bytes < 0 {
 			return fmt.Errorf("epoch %d of cluster %q, %d bytes", h.Epoch, h.ClusterID, h.Bytes)
 		}
-		return nil
+		return limits.CompanionSize.Check(h.Bytes)
 	case h.Kind != KindFull && h.Kind != KindSegment && h.Kind != KindMerged:
 		return fmt.Errorf("kind %q", h.Kind)
 	case h.Kind == KindMerged && h.Segments < 1:
@@ -129,6 +131,10 @@ func (h *Header) check() error {
 		return fmt.Errorf("a full snapshot from %d to %d", h.First, h.Last)
 	case h.Epoch == 0 || h.ClusterID == "":
 		return fmt.Errorf("epoch %d of cluster %q", h.Epoch, h.ClusterID)
+	case h.Kind == KindSegment && h.Last-h.First >= uint64(limits.SegmentEntries.Most):
+		return limits.SegmentEntries.Err()
+	case h.Kind == KindSegment:
+		return limits.SegmentSize.Check(h.Bytes)
 	}
 	return nil
 }
@@ -210,8 +216,8 @@ func readHeader(what string, in io.Reader) (p parsed, err error) {
 		return p, &Error{Damaged, what, fmt.Errorf("begins with %q, expected %q", start[:len(magic)], magic)}
 	}
 	n := binary.BigEndian.Uint32(start[len(magic):])
-	if n > headerMost {
-		return p, &Error{Damaged, what, fmt.Errorf("header of %d bytes", n)}
+	if err := limits.ObjectHeader.Check(int64(n)); err != nil {
+		return p, &Error{Damaged, what, fmt.Errorf("header of %d bytes: %w", n, err)}
 	}
 	head := make([]byte, n)
 	if _, err := io.ReadFull(in, head); err != nil {

@@ -2,12 +2,15 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
 
 	"filippo.io/age"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // PutLog writes many segments at once, as one merged object: what shipping and merging make of
@@ -63,14 +66,10 @@ func segment(w *bytes.Buffer, h Header, prev Object, entries []Entry, to []age.R
 		body.Write(e.Data)
 	}
 	last := entries[len(entries)-1]
-	if len(last.Data) > entryMost || body.Len()-len(last.Data) > entriesMost {
-		return Object{}, fmt.Errorf("write a segment: %d bytes of entries, the last one of %d: nobody would read that",
-			body.Len(), len(last.Data))
-	}
 	h.Kind, h.First, h.Last, h.LastTerm = KindSegment, prev.Last+1, last.Index, last.Term
 	h.Prev, h.Bytes = prev.Hash, int64(body.Len())
 	hash, err := encode(w, h, to, func(w io.Writer) error { _, err := body.WriteTo(w); return err })
-	if err != nil {
+	if err = cmp.Or(err, limits.SegmentSize.Check(int64(w.Len()))); err != nil {
 		return Object{}, err
 	}
 	o := Object{Kind: KindSegment, First: h.First, Last: h.Last, Hash: hash, Prev: h.Prev.Short(), Self: hash.Short(),

@@ -156,7 +156,7 @@ func (s *Store) oldest(ctx context.Context, prefix string) (*Header, error) {
 }
 
 func (s *Store) headerOf(ctx context.Context, o item) (*Header, error) {
-	r, _, err := s.read(ctx, o.key, 0, min(o.size, headerMost))
+	r, _, err := s.read(ctx, o.key, 0, min(o.size, headerRange(o.key)))
 	if err != nil {
 		return nil, err
 	}

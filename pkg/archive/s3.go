@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -78,6 +79,7 @@ func (b *s3Bucket) list(ctx context.Context, in listing) iter.Seq2[item, error] 
 		if in.folders {
 			ask.Delimiter = aws.String("/")
 		}
+		asked := map[[sha256.Size]byte]bool{}
 		for pages := s3.NewListObjectsV2Paginator(b.api, ask); pages.HasMorePages(); {
 			page, err := pages.NextPage(ctx)
 			if err != nil {
@@ -90,6 +92,13 @@ func (b *s3Bucket) list(ctx context.Context, in listing) iter.Seq2[item, error] 
 					return
 				}
 			}
+			// The SDK's StopOnDuplicateToken would pass a part of the listing off as all of it.
+			next := sha256.Sum256([]byte(aws.ToString(page.NextContinuationToken)))
+			if asked[next] && pages.HasMorePages() {
+				yield(item{}, b.judge(in.prefix, errors.New("the store repeats a page of its listing")))
+				return
+			}
+			asked[next] = true
 		}
 	}
 }

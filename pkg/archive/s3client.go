@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -21,6 +20,8 @@ import (
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"golang.org/x/sys/unix"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 func (l Location) openS3(ctx context.Context) (bucket, error) {
@@ -52,7 +53,7 @@ func (l Location) openS3(ctx context.Context) (bucket, error) {
 	}
 	api := s3.NewFromConfig(conf, func(o *s3.Options) {
 		o.UsePathStyle, o.Credentials = l.PathStyle, keys
-		o.HTTPClient = briefErrors{conf.HTTPClient}
+		o.HTTPClient = boundedAnswers{conf.HTTPClient}
 		// Its own limit ends all retries after a while of errors, and speaks of tokens then.
 		o.Retryer = retry.NewStandard(func(r *retry.StandardOptions) {
 			r.RateLimiter, r.MaxBackoff = ratelimit.None, 5*time.Second
@@ -70,25 +71,11 @@ func (l Location) openS3(ctx context.Context) (bucket, error) {
 		sum: sum, unconditional: l.Unconditional}, nil
 }
 
-// briefErrors cuts the text of an error, which the SDK reads whole into memory.
-type briefErrors struct{ aws.HTTPClient }
-
-const errorMost = 64 << 10
-
-func (b briefErrors) Do(r *http.Request) (*http.Response, error) {
-	resp, err := b.HTTPClient.Do(r)
-	if err == nil && resp.StatusCode >= 300 {
-		resp.Body = part{io.LimitReader(resp.Body, errorMost), resp.Body}
-	}
-	return resp, err
-}
-
-// patience gives up on a server that does not answer; a body may take its time,
-// and ends with its context.
+// patience gives up on a server that does not answer. boundedAnswers watches the body.
 func patience(t *http.Transport) {
 	t.DialContext = (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second, Control: unheard}).DialContext
 	t.TLSHandshakeTimeout = 10 * time.Second
-	t.ResponseHeaderTimeout = 30 * time.Second
+	t.ResponseHeaderTimeout = limits.StoreHeader.Time()
 }
 
 // unheard ends a connection whose other end has not confirmed anything for a while: a part of
@@ -107,7 +94,7 @@ func (l Location) authorities() (*x509.CertPool, error) {
 	if l.CAFile == "" {
 		return nil, nil
 	}
-	pem, err := os.ReadFile(l.CAFile)
+	pem, err := limits.KeyFile.ReadFile(l.CAFile)
 	if err != nil {
 		return nil, fmt.Errorf("the archive's CA: %w", err)
 	}

@@ -17,6 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // What S3-compatible stores do otherwise than Amazon's.
@@ -97,7 +99,7 @@ func (b *s3Bucket) stillMine(ctx context.Context, key string, data []byte) error
 		if err != nil {
 			return err
 		}
-		got, err := io.ReadAll(io.LimitReader(r, smallMost))
+		got, err := io.ReadAll(io.LimitReader(r, limits.ArchiveDocument.Most))
 		if err = errors.Join(err, r.Close()); err != nil {
 			return err
 		}

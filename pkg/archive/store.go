@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // Version is the highest format that is read here; a higher one is refused by name. What
@@ -171,14 +173,14 @@ func decode(key string, data []byte, to any) error {
 	case head.V < 1:
 		return &Error{Damaged, key, errors.New("no format version")}
 	}
+	if err := limits.DocumentItems.CheckJSON(data); err != nil {
+		return &Error{Damaged, key, err}
+	}
 	if err := json.Unmarshal(data, to); err != nil {
 		return &Error{Damaged, key, err}
 	}
 	return nil
 }
-
-// smallMost bounds what is read into memory as a small object.
-const smallMost = 1 << 20
 
 func (s *Store) small(ctx context.Context, key string) ([]byte, error) {
 	r, size, err := s.read(ctx, key, 0, -1)
@@ -186,11 +188,14 @@ func (s *Store) small(ctx context.Context, key string) ([]byte, error) {
 		return nil, err
 	}
 	defer r.Close()
-	data, err := io.ReadAll(io.LimitReader(r, smallMost+1))
+	data, err := limits.ArchiveDocument.ReadAll(r)
+	if errors.Is(err, limits.ArchiveDocument.Err()) {
+		return nil, &Error{Damaged, key, err}
+	}
 	if err != nil {
 		return nil, s.storeError(key, err)
 	}
-	if len(data) > smallMost || int64(len(data)) != size {
+	if int64(len(data)) != size {
 		return nil, &Error{Damaged, key, fmt.Errorf("%d bytes read of %d", len(data), size)}
 	}
 	return data, nil

@@ -10,7 +10,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -19,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
@@ -33,8 +33,6 @@ const (
 	SupportDeadline  = wire.SupportDeadline
 	PruneDeadline    = wire.PruneDeadline
 )
-
-const maxReply = 16 << 20 // a page of the journal is the largest answer
 
 // Client calls the agents of one cluster. It is safe for concurrent use.
 type Client struct {
@@ -130,9 +128,11 @@ func (c *Client) do(req *http.Request) (code int, answer []byte, err error) {
 		return 0, nil, err
 	}
 	defer resp.Body.Close()
-	answer, err = io.ReadAll(io.LimitReader(resp.Body, maxReply+1))
-	if err == nil && len(answer) > maxReply {
-		err = fmt.Errorf("the answer to %s is larger than %d bytes", req.URL.Path, maxReply)
+	if answer, err = limits.AnswerSize.ReadAll(resp.Body); err == nil {
+		err = limits.AnswerItems.CheckJSON(answer)
+	}
+	if errors.As(err, new(limits.Exceeded)) {
+		err = fmt.Errorf("the answer to %s is too large: %w", req.URL.Path, err)
 	}
 	return resp.StatusCode, answer, err
 }

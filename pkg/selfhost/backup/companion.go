@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/archive"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/version"
@@ -17,10 +18,10 @@ import (
 
 // companionOwn is where a companion has what no node has a place for: the spec that was
 // in force, and the versions that ran.
-const companionOwn = "/companion/"
-
-// companionMost bounds one file: keys, certificates and manifests are small.
-const companionMost = archive.CompanionFileMost
+const (
+	companionOwn      = "/companion/"
+	companionVersions = companionOwn + "versions.json"
+)
 
 // Companion is what a bare node needs beside the data.
 type Companion struct {
@@ -91,7 +92,7 @@ func FindCompanion(id wire.Identity, manifests string, more []string) (c Compani
 		about["missing"] = err.Error()
 	}
 	versions, merr := json.Marshal(about)
-	c.Files = append(c.Files, archive.File{Path: companionOwn + "versions.json", Mode: 0o600, Data: versions})
+	c.Files = append(c.Files, archive.File{Path: companionVersions, Mode: 0o600, Data: versions})
 	return c, errors.Join(err, merr)
 }
 
@@ -100,10 +101,9 @@ func companionFile(path string) (archive.File, error) {
 	if err != nil {
 		return archive.File{}, err
 	}
-	if !st.Mode().IsRegular() || st.Size() > companionMost {
-		return archive.File{}, fmt.Errorf("%s: %s of %d bytes, expected a file of %d at most", path, st.Mode(),
-			st.Size(), companionMost)
+	if !st.Mode().IsRegular() {
+		return archive.File{}, fmt.Errorf("%s is no regular file: its mode is %s", path, st.Mode())
 	}
-	data, err := os.ReadFile(path)
+	data, err := limits.CompanionFile.ReadFile(path)
 	return archive.File{Path: path, Mode: int64(st.Mode().Perm()), Data: data}, err
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // staticPod is one of kubelet's manifests: it takes every regular file whose name does not
@@ -73,7 +75,7 @@ func readManifests(dir string) (out []staticPod, errs []error) {
 		}
 		ext := strings.ToLower(filepath.Ext(path))
 		named := ext == ".yaml" || ext == ".yml" || ext == ".json" || ext == ".manifest"
-		if err == nil && st.Size() > companionMost && !named {
+		if err == nil && st.Size() > limits.CompanionFile.Most && !named {
 			continue
 		}
 		f, err := companionFile(path)
@@ -94,11 +96,18 @@ func readManifests(dir string) (out []staticPod, errs []error) {
 
 // podOf is the pod that a manifest describes, in YAML of any style or JSON.
 func podOf(data []byte) *pod {
-	var p pod
-	if yaml.Unmarshal(data, &p) != nil || p.Kind != "Pod" {
-		return nil
+	if p := objectOf(data); p.Kind == "Pod" {
+		return &p
 	}
-	return &p
+	return nil
+}
+
+// objectOf reads any object of Kubernetes as far as it is like a pod. It is empty for other files.
+func objectOf(data []byte) (p pod) {
+	if limits.ManifestSize.CheckYAML(data) != nil || yaml.Unmarshal(data, &p) != nil {
+		return pod{}
+	}
+	return p
 }
 
 const encryptionFlag = "--encryption-provider-config"

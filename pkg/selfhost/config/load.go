@@ -4,11 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 )
 
 // Sources are where Load looks besides flags.
@@ -61,7 +62,7 @@ func (s *Settings) file(def string) (map[string]entry, error) {
 	if path == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(path)
+	b, err := limits.ConfigFile.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) && s.Config == "" {
 		return nil, nil
 	}
