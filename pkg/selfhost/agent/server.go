@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -17,8 +16,8 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/net/netutil"
-
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/door"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/metric"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/support"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
@@ -27,17 +26,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
-// Limits of the server for one caller.
-const (
-	maxBody       = 1 << 20
-	maxHeader     = 16 << 10
-	maxConns      = 256
-	headerTimeout = 5 * time.Second  // TLS handshake and header
-	readTimeout   = 10 * time.Second // the whole request
-	writeTimeout  = 60 * time.Second // the whole answer; the slowest RPCs wait until a process has ended
-	idleTimeout   = 2 * time.Minute
-	shutdownGrace = 2 * time.Second
-)
+const shutdownGrace = 2 * time.Second
 
 func (a *Agent) listen(ctx context.Context) (net.Listener, error) {
 	conf, err := pki.ServerConfig(a.id.PKIDir)
@@ -60,7 +49,7 @@ func (a *Agent) listen(ctx context.Context) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for agents and drivers: %w", err)
 	}
-	return tls.NewListener(netutil.LimitListener(l, maxConns), conf), nil
+	return tls.NewListener(door.New(l, a.log), conf), nil
 }
 
 // addressAway is the refusal if no interface has this node's address. The address may still appear,
@@ -106,9 +95,10 @@ func (a *Agent) serve(ctx context.Context, l net.Listener, ready func()) error {
 }
 
 func newServer(h http.Handler, log *slog.Logger) *http.Server {
-	return &http.Server{Handler: h, MaxHeaderBytes: maxHeader,
-		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout,
-		WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
+	return &http.Server{Handler: h, MaxHeaderBytes: int(limits.RequestHeader.Most),
+		ReadHeaderTimeout: limits.HandshakeTime.Time(), ReadTimeout: limits.RequestTime.Time(),
+		WriteTimeout: limits.AnswerTime.Time(), IdleTimeout: limits.IdleTime.Time(),
+		ConnContext: door.ConnContext, ConnState: door.ConnState,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 }
 
@@ -187,7 +177,7 @@ func (a *Agent) routes() *http.ServeMux {
 func handle[In, Out any](mux *http.ServeMux, rpc wire.Endpoint[In, Out], f func(context.Context, In) (Out, error)) {
 	mux.HandleFunc(rpc.Path, func(w http.ResponseWriter, r *http.Request) {
 		var in In
-		if err := read(w, r, &in); err != nil {
+		if err := read(r, &in); err != nil {
 			respond(w, nil, err)
 			return
 		}
@@ -214,6 +204,13 @@ func authorized(next http.Handler) http.Handler {
 			return
 		}
 		role, name, err := pki.Caller(*r.TLS)
+		if err != nil {
+			w.Header().Set("Connection", "close") // a stranger keeps no connection
+		} else if err := door.Admit(r.Context()); err != nil {
+			w.Header().Set("Connection", "close")
+			fail(w, http.StatusServiceUnavailable, err)
+			return
+		}
 		if pki.Allowed(r.URL.Path, pki.RoleAnyone) {
 			role, err = pki.RoleAnyone, nil
 		}
@@ -243,13 +240,21 @@ func callerOf(ctx context.Context) string {
 	return name
 }
 
+// largeRequests has an element for each large request that this process is reading.
+var largeRequests = make(chan struct{}, limits.LargeRequests.Most)
+
 // read reads the query of a GET, or the body of a POST.
-func read(w http.ResponseWriter, r *http.Request, in any) error {
+func read(r *http.Request, in any) error {
 	if query, is := in.(*url.Values); is {
 		*query = r.URL.Query()
 		return nil
 	}
-	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	// A stranger can send little, and must not make a driver wait. RequestTime ends each turn.
+	if door.Admitted(r.Context()) && (r.ContentLength < 0 || r.ContentLength > limits.SmallRequest.Most) {
+		largeRequests <- struct{}{}
+		defer func() { <-largeRequests }()
+	}
+	b, err := limits.RequestSize.ReadAll(r.Body)
 	if err != nil {
 		return wire.BadRequest{Err: err}
 	}
@@ -257,6 +262,9 @@ func read(w http.ResponseWriter, r *http.Request, in any) error {
 }
 
 func decode(b []byte, in any) error {
+	if err := limits.RequestItems.CheckJSON(b); err != nil {
+		return wire.BadRequest{Err: err}
+	}
 	var head struct {
 		V int `json:"v"`
 	}
@@ -282,7 +290,6 @@ func respond(w http.ResponseWriter, out any, err error) {
 	var r *wire.Refusal
 	var bad wire.BadRequest
 	var busy wire.Busy
-	var tooBig *http.MaxBytesError
 	switch {
 	case err == nil:
 		write(w, http.StatusOK, out)
@@ -293,8 +300,8 @@ func respond(w http.ResponseWriter, out any, err error) {
 			return
 		}
 		write(w, http.StatusConflict, wire.Reply{V: wire.V, Refusal: r})
-	case errors.As(err, &tooBig):
-		fail(w, http.StatusRequestEntityTooLarge, fmt.Errorf("a body has at most %d bytes", maxBody))
+	case errors.As(err, &bad) && errors.As(bad.Err, new(limits.Exceeded)):
+		fail(w, http.StatusRequestEntityTooLarge, fmt.Errorf("the request is too large: %w", err))
 	case errors.As(err, &busy):
 		fail(w, http.StatusServiceUnavailable, err)
 	case errors.As(err, &bad):

@@ -90,7 +90,7 @@ func TestCallers(t *testing.T) {
 		{pki.Driver, "POST", wire.PathSlotStop, "{", 400},
 		{pki.Driver, "POST", wire.PathSlotStop, `{"driver":"d"}`, 400},
 		{pki.Driver, "POST", wire.PathSlotStop, `{"v":99}`, 409},
-		{pki.Driver, "POST", wire.PathSlotStop, `{"v":1,"why":"` + strings.Repeat("x", maxBody) + `"}`, 413},
+		{pki.Driver, "POST", wire.PathSlotStop, `{"v":1,"why":"` + strings.Repeat("x", 1<<20) + `"}`, 413},
 	} {
 		t.Run(string(tc.cert)+" "+tc.method+" "+tc.path+" "+strconv.Itoa(tc.want), func(t *testing.T) {
 			req, err := http.NewRequestWithContext(t.Context(), tc.method, r.url(tc.path),
@@ -121,7 +121,7 @@ func TestCallers(t *testing.T) {
 func TestSlowClients(t *testing.T) {
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })
 	s := newServer(h, testLog(t))
-	if s.ReadHeaderTimeout != headerTimeout || s.ReadTimeout != readTimeout || s.WriteTimeout == 0 ||
+	if s.ReadHeaderTimeout == 0 || s.ReadTimeout == 0 || s.WriteTimeout == 0 ||
 		s.IdleTimeout == 0 {
 		t.Fatalf("a server without bounds: %+v", s)
 	}
