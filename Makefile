@@ -118,7 +118,7 @@ demo-full: build binaries-kube binaries-etcd-older binaries-s3 ## the long story
 quick: ## seconds: the unit tests that start no process, for the minute between two edits
 	@starts=$$(grep -rlE --include='*_test.go' '^func TestMain|"os/exec"|/test/lone"' $(wildcard docs internal pkg) | xargs dirname | sort -u); \
 	dirs=$$(find $(wildcard docs internal pkg) -name '*_test.go' -exec dirname {} + | sort -u | comm -23 - <(echo "$$starts") | sed 's|^|./|'); \
-	go test -vet=off -skip '^(TestWalk|TestMergeRandom|TestSegmentTooLarge|TestCheckS3)' $$dirs
+	go test -vet=off -skip '^(TestWalk|TestMergeRandom|TestObjectLimits|TestLargeSegments|TestCheckS3)' $$dirs
 
 # What goes through other binaries is never taken from go's cache of results, which knows
 # nothing of them. Vetting is lint's: with cold caches it costs a minute more here. The package that
@@ -157,13 +157,23 @@ sweep: build $(NFPM) binaries-etcd-all binaries-kube binaries-s3 ## the long one
 	wait $$alone && exit $$rc
 
 # What needs no cluster takes what the clusters leave of the processor. Fuzzing is
-# first: the operator's clusters leave too little to compile for it. It is about five
-# minutes, by their number: by time, Go's fuzzer may fail at its own deadline (golang/go#75804).
+# first: the operator's clusters leave too little to compile for it. Its inputs are
+# limited by their number: by time, Go's fuzzer may fail at its own deadline (golang/go#75804).
 .PHONY: sweep-alone
 sweep-alone:
 	go test -run '^$$' -fuzz '^FuzzLog$$' -fuzztime 120000x -fuzzminimizetime 1x ./pkg/selfhost/datadir
 	go test -run '^$$' -fuzz '^FuzzDatabase$$' -fuzztime 800x -fuzzminimizetime 1x ./pkg/selfhost/datadir
+	$(MAKE) fuzz
 	go test -tags sweep -count=1 -timeout 60m -run '^TestSweep' ./pkg/pivot
+
+# `make test` runs the seeds of every target. Those of datadir are above, with their own numbers.
+.PHONY: fuzz
+fuzz: ## each reader of outside data, with N generated inputs (default 30000; ONLY=FuzzConfig, a pattern)
+	@grep -rEo --include='*_test.go' --exclude-dir=datadir '^func Fuzz\w+' cmd internal pkg | grep -E '$(ONLY)' | sort | \
+	while IFS=': ' read -r file _ name; do \
+		echo "$$name"; \
+		go test -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(or $(N),30000)x -fuzzminimizetime 1x "./$${file%/*}"; \
+	done
 
 # Hosts with systemd: nspawn containers, each in a network namespace. Nothing of
 # them is left behind. As root.
