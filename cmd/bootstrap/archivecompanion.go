@@ -15,7 +15,6 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/restore"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
-	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 func (a *app) archiveCompanionCmd() *cobra.Command {
@@ -100,85 +99,12 @@ func (a *app) companionSave(ctx context.Context, f archiveFlags, recipients stri
 		a.sayf("  %s\n", file.Path)
 	}
 	a.printf("%s in %s, encrypted\n", report.Count(len(found.Files), "file"), c.Key)
+	if keys := backup.KeyHashes(found.Files); len(keys) > 0 {
+		a.sayf("keep this with the age key; with it, a restore refuses files that somebody without %s wrote:\n"+
+			"  --key-hash %s\n", keys[0].Path, keys[0].Hash)
+	}
 	for _, n := range found.Notes {
 		a.printf("%s\n", report.Wrap(n, 0))
 	}
 	return nil
-}
-
-func (a *app) companionRestoreCmd() *cobra.Command {
-	var f archiveFlags
-	var into string
-	var dry bool
-	cmd := &cobra.Command{
-		Use:   "restore [--url URL] --age-key FILE",
-		Short: "Bring certificates, keys and manifests back to a new node",
-		Long: `restore brings the files that 'bootstrap archive companion save' saved last to a
-new machine. Run it before 'bootstrap init --from archive:URL'.
-
-restore never replaces a file. If a file is there and differs, restore names all
-such files and writes nothing.
-
-Some files would stop kubeadm, which makes them itself: the manifests of the
-control plane and the apiserver's certificates. restore puts these, the spec and
-the versions into a new folder below /etc/kubernetes. Look there for the flags
-of the old apiserver.`,
-		Example: `  bootstrap archive companion restore --url file:///backup/etcd --age-key /root/age.key --dry-run
-  bootstrap archive companion restore --url file:///backup/etcd --age-key /root/age.key`,
-		RunE: a.verb(func(ctx context.Context, _ []string) error { return a.companionRestore(ctx, f, into, dry) }),
-	}
-	f.bind(cmd)
-	bind(cmd, &f.key, "age-key", "open the files with the age identity in `FILE`")
-	bind(cmd, &f.epoch, "epoch", "restore the files of the epoch with this `NUMBER` (default: the newest)")
-	a.set.Bind(cmd.Flags(), config.State)
-	cmd.Flags().StringVar(&into, "into", "/", "write all files below `DIR`")
-	bind(cmd, &dry, "dry-run", "list the files, and write nothing")
-	return cmd
-}
-
-func (a *app) companionRestore(ctx context.Context, f archiveFlags, into string, dry bool) error {
-	if f.key == "" {
-		return config.Usagef("--age-key is missing; these files are always encrypted")
-	}
-	if err := a.ownArchive(&f); err != nil {
-		return err
-	}
-	s, keys, err := f.openWithKeys(ctx)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	c, err := thisnode.NewestCompanion(ctx, s, f.epoch)
-	if err != nil {
-		return err
-	}
-	files, err := s.ReadCompanion(ctx, c, keys)
-	if err != nil {
-		return err
-	}
-	if dry {
-		for _, file := range files {
-			a.sayf("  %s\n", file.Path)
-		}
-		a.printf("%s of epoch %d, saved %s\n", report.Count(len(files), "file"), c.Epoch, text.Time(c.Written))
-		return nil
-	}
-	if into, err = filepath.Abs(into); err != nil {
-		return err
-	}
-	p, err := backup.Place(files, into, "/etc/kubernetes/companion-"+c.Written.UTC().Format("2006-01-02T150405Z"))
-	for _, path := range p.Written {
-		a.sayf("  %s\n", path)
-	}
-	if len(p.Aside) > 0 {
-		a.printf("put aside, because kubeadm makes these files itself, or because a node has no place for them:\n")
-	}
-	for _, path := range p.Aside {
-		a.sayf("  %s\n", path)
-	}
-	if err == nil {
-		a.printf("%s written, %d were there, %d put aside; saved %s\n", report.Count(len(p.Written), "file"),
-			len(p.There), len(p.Aside), text.Time(c.Written))
-	}
-	return err
 }

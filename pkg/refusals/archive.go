@@ -20,6 +20,12 @@ var archive = Group{
 			"runbooks/all-disks-lost.md"},
 		{"EpochTaken", "The archive already has this epoch.",
 			"Run the command again: it takes the next number. Stop whoever uses this one.", ""},
+		{"PlaceNotAllowed", "The saved files name a place outside of the PKI and the manifests.",
+			"Look at them first: `--into` with a new folder. If they are yours, add `--allow PATH`. If not, " +
+				"somebody else writes to the archive.", "runbooks/archive.md"},
+		{"KeyNotInCompanion", "The saved files do not include the private key that was named.",
+			"They are forged, of another cluster, or of a node without that key. Take earlier ones with " +
+				"`--object NAME`, as the command has printed it.", "runbooks/archive.md"},
 		{"NothingToRestore", "The archive has nothing from which this moment can be restored.",
 			"Run `bootstrap archive list`, and choose a moment that it shows.", "runbooks/archive.md"},
 		{"ArchiveHole", "Part of the archive is missing or damaged.",

@@ -144,14 +144,13 @@ func TestPlaceForKubeadm(t *testing.T) {
 		Mode: 0o644, Data: []byte("of cp-1")},
 		{Path: pki + "/kube-apiserver.yaml", Mode: 0o600, Data: pod}, {Path: pki + "/vip.yaml", Mode: 0o600, Data: vip},
 		{Path: companionOwn + "spec.json", Mode: 0o600, Data: []byte("{}")}}
-	for i, want := range []Placed{
-		{Written: []string{pki + "/ca.key", pki + "/vip.yaml"}, Aside: []string{aside + pki + "/apiserver.crt",
-			aside + pki + "/kube-apiserver.yaml", aside + "/spec.json"}},
-		{There: []string{pki + "/ca.key", pki + "/vip.yaml"}, Aside: []string{aside + pki + "/apiserver.crt",
-			aside + pki + "/kube-apiserver.yaml", aside + "/spec.json"}},
-	} {
-		got, err := Place(files, "/", aside)
-		if err != nil || !reflect.DeepEqual(got, want) {
+	for i, want := range [][]string{{pki + "/ca.key", aside + pki + "/apiserver.crt",
+		aside + pki + "/kube-apiserver.yaml", pki + "/vip.yaml", aside + "/spec.json"}, nil} {
+		plan, err := Places{Root: "/", Aside: aside, PKIDir: pki + "/etcd", ManifestDir: pki}.Plan(files)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := plan.Write(); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("time %d: %+v, %v\nwant %+v", i+1, got, err, want)
 		}
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -221,8 +222,17 @@ const annotation = "etcd-selfhost/setting"
 // Bind defines the flags of groups on fs, with s as their values.
 func (s *Settings) Bind(fs *pflag.FlagSet, groups Group) {
 	for _, d := range settings {
+		if d.group&groups != 0 {
+			s.BindNamed(fs, d.flag)
+		}
+	}
+}
+
+// BindNamed is Bind for single settings.
+func (s *Settings) BindNamed(fs *pflag.FlagSet, flags ...string) {
+	for _, d := range settings {
 		// A flag of two groups, or of a parent command, is defined once.
-		if d.group&groups != 0 && fs.Lookup(d.flag) == nil {
+		if slices.Contains(flags, d.flag) && fs.Lookup(d.flag) == nil {
 			Flag(fs, d.field(s), d.flag, d.usage)
 			fs.Lookup(d.flag).Annotations = map[string][]string{annotation: nil}
 		}
