@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
@@ -112,7 +113,7 @@ func (b *Bundle) WriteFile(path string) error {
 // ReadBundle reads a bundle file. It reads a used one too, with Spent set.
 func ReadBundle(path string) (*Bundle, error) {
 	b := &Bundle{}
-	saved, err := os.ReadFile(path)
+	saved, err := limits.KeyFile.ReadFile(path)
 	if err == nil { // people carry it from host to host, also through editors
 		err = durable.ParseJSON(path, text.Decode(saved), wire.V, b)
 	}

@@ -13,11 +13,9 @@ import (
 
 	"github.com/smallstep/pkcs7"
 
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
-
-// mostReturned is the size above which a file is not searched for certificates.
-const mostReturned = 4 << 20
 
 // returned is what a CA has handed back.
 type returned struct {
@@ -62,10 +60,10 @@ func readAnyForm(path string) ([]*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !st.Mode().IsRegular() || st.Size() > mostReturned {
-		return nil, fmt.Errorf("%s is no plain file of at most %d MiB", path, mostReturned>>20)
+	if !st.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is no plain file", path)
 	}
-	b, err := os.ReadFile(path)
+	b, err := limits.KeyFile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
