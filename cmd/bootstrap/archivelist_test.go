@@ -170,7 +170,7 @@ func TestArchiveListPrintsNoForeignLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out, stderr := cli(t, "archive", "list", "--url=file://"+dir, "--state-dir="+dir)
-	if code != exitDone || !strings.Contains(out, "x all is well?[2J") || strings.Contains(out+stderr, "\x1b") {
+	if code != exitDone || !strings.Contains(out, `x\nall is well\x1b[2J`) || strings.Contains(out+stderr, "\x1b") {
 		t.Errorf("exit code %d, %q %s", code, out, stderr)
 	}
 }

@@ -113,9 +113,9 @@ func (a *app) prunes(ctx context.Context, s *archive.Store, cluster string) ([]s
 }
 
 func (a *app) printPruning(p archive.Pruning, dry bool) {
-	a.printf("%s\n", p.Timeline)
+	a.sayf("%s\n", p.Timeline)
 	for _, b := range p.Bad {
-		a.printf("  BAD   %s: it does not count\n", b)
+		a.sayf("  BAD   %s: it does not count\n", b)
 	}
 	for _, d := range p.Doubt {
 		a.sayf("  CLOCK %s: nothing goes for it\n", d)

@@ -166,7 +166,7 @@ func (a *app) printRestored(r restore.Report) {
 	a.printf("took      %.1f s to read, %.1f s to build; %d entries replayed by etcd %s\n", r.Seconds,
 		r.Build.Seconds.Sum(), r.Entries, r.Build.Etcd)
 	if with := r.Build.EncryptedWith; len(with) > 0 {
-		a.printf("needs     %s, in every apiserver's encryption configuration\n", strings.Join(with, ", "))
+		a.sayf("needs     %s, in every apiserver's encryption configuration\n", strings.Join(with, ", "))
 	}
 	for _, l := range append(r.Losses, r.Bad...) {
 		a.sayf("lacks     %s\n", l)

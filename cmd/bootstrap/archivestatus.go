@@ -120,7 +120,7 @@ func (a *app) printStatus(st archiveStatus) {
 	}
 	a.sayf("%s, begun %s\n", st.Timeline, text.Time(st.Timeline.Created))
 	if st.Whose != "" {
-		a.printf("  whose     %s\n", st.Whose)
+		a.sayf("  whose     %s\n", st.Whose)
 	}
 	if !st.Timeline.Nodes.IsZero() {
 		a.sayf("  nodes     %s\n", nodesText(st.Timeline.Nodes.All()))

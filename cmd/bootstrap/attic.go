@@ -147,7 +147,7 @@ func (a *app) printAttic(r atticReport) {
 	for _, node := range r.Nodes {
 		for _, e := range node.Entries {
 			n++
-			a.printf("%s  %s\n", node.Node, e.Name)
+			a.sayf("%s  %s\n", node.Node, e.Name)
 			for _, line := range entryLines(e) {
 				a.printf("%s\n", report.Wrap(line, 4))
 			}

@@ -91,7 +91,7 @@ func (a *app) atticPrune(ctx context.Context, f pruneFlags, only []string) error
 				}
 				r.Removed = append(r.Removed, done)
 				if f.out == "" {
-					a.printf("%s: removed %s, %s\n", node.Node, e.Name, report.Bytes(done.Bytes))
+					a.sayf("%s: removed %s, %s\n", node.Node, e.Name, report.Bytes(done.Bytes))
 				}
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/demo"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/version"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 func (a *app) demoCmd() *cobra.Command {
@@ -100,7 +101,7 @@ if ` + "`make demo-full`" + ` has built one, else in a directory.`,
 			return err
 		}
 		defer log.Close()
-		o.Binary, o.Out, o.Logger, o.LogFile = exe, a.stdout, a.logger(log), log.Name()
+		o.Binary, o.Out, o.Logger, o.LogFile = exe, a.stdout, a.logger(text.Writer{To: log}), log.Name()
 		return demo.Run(ctx, o)
 	})
 	return cmd

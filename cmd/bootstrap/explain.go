@@ -124,7 +124,7 @@ func (a *app) listNames(all []explained) {
 // whereToRead ends a refusal in a terminal with the command that explains it.
 func (a *app) whereToRead(cmd *cobra.Command, err error) {
 	name, out := refusalName(err), cmd.Flag("output")
-	f, ok := a.stderr.(*os.File)
+	f, ok := a.stderr.To.(*os.File)
 	if refusals.Find(name) == nil || out != nil && out.Value.String() != "" || !ok || !term.IsTerminal(int(f.Fd())) {
 		return
 	}

@@ -86,7 +86,7 @@ func (a *app) join(ctx context.Context, addr string, f joinFlags) error {
 	ctx, cancel := a.bounded(ctx)
 	defer cancel()
 	done, err := setup.Joining{Member: host, Token: f.token, Hashes: f.hashes, Sans: a.set.ExtraSANs,
-		Waits: func(why string) { fmt.Fprintf(a.stderr, "waiting: %s\n", why) }}.Join(ctx, a.set)
+		Waits: func(why string) { fmt.Fprintf(a.stderr, "waiting: %s\n", text.Plain(why)) }}.Join(ctx, a.set)
 	if err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func readJournals(ctx context.Context, c *agentclient.Client, nodes []driver.Nod
 
 func (a *app) printJournal(r journalReport) {
 	for _, e := range r.Entries {
-		a.printf("%s  %s  %s: %s\n", e.Time.UTC().Format("2006-01-02 15:04:05.000"), e.Node, e.Step, e.Outcome)
+		a.sayf("%s  %s  %s: %s\n", e.Time.UTC().Format("2006-01-02 15:04:05.000"), e.Node, e.Step, e.Outcome)
 		for _, l := range []struct{ name, text string }{{"why", e.Why}, {"evidence", e.Evidence}, {"by", e.By}} {
 			if l.text != "" {
 				a.printf("    %s: %s\n", l.name, strings.Join(strings.Fields(l.text), " "))
@@ -180,14 +180,14 @@ func journals(ctx context.Context, d *driver.Driver) (r journalFilesReport, refs
 
 func (a *app) printJournalFiles(r journalFilesReport, mark int) {
 	for _, n := range r.Nodes {
-		a.printf("%s  journal.jsonl %s, being written; of those set aside it keeps %d\n", n.Node,
+		a.sayf("%s  journal.jsonl %s, being written; of those set aside it keeps %d\n", n.Node,
 			report.Bytes(n.Current), n.Kept)
 		for i, f := range n.Files {
 			goes := ""
 			if mark > 0 && i >= mark-1 {
 				goes = ", may go"
 			}
-			a.printf("    %s %s%s\n", f.Name, report.Bytes(f.Bytes), goes)
+			a.sayf("    %s %s%s\n", f.Name, report.Bytes(f.Bytes), goes)
 		}
 	}
 	a.out().Silent(r.Silent)
@@ -242,7 +242,7 @@ func (a *app) journalPrune(ctx context.Context, f pruneFlags) error {
 			}
 			r.Removed = append(r.Removed, done)
 			if f.out == "" {
-				a.printf("%s: removed journal files: %d, %s\n", n.Node, len(done.Removed), report.Bytes(done.Bytes))
+				a.sayf("%s: removed journal files: %d, %s\n", n.Node, len(done.Removed), report.Bytes(done.Bytes))
 			}
 		}
 		if f.out == "json" {

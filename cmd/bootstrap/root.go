@@ -16,14 +16,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 //go:generate go test -count=1 -run ^TestReference$ . -args -rewrite
 
 // app is what every verb gets: the settings, the output and the log.
 type app struct {
-	stdout, stderr io.Writer
-	environ        []string
+	// stdout is raw, because screens and bars are drawn on it: text goes through out, JSON through report.JSON.
+	stdout  io.Writer
+	stderr  text.Writer
+	environ []string
 	// configFile is read if it exists and --config names no other.
 	configFile string
 	set        *config.Settings
@@ -35,7 +38,7 @@ type app struct {
 }
 
 func newApp(stdout, stderr io.Writer, environ []string) *app {
-	return &app{stdout: stdout, stderr: stderr, environ: environ, configFile: config.DefaultFile,
+	return &app{stdout: stdout, stderr: text.Writer{To: stderr}, environ: environ, configFile: config.DefaultFile,
 		set: config.New(), log: slog.New(slog.DiscardHandler)}
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/operator"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/version"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 const help = `operator keeps the etcd of this Kubernetes cluster as an EtcdCluster object asks.
@@ -118,6 +119,7 @@ func (o *options) logger(out io.Writer) error {
 		return fmt.Errorf("--log-level: %w", err)
 	}
 	opts := &slog.HandlerOptions{Level: level}
+	out = text.Writer{To: out}
 	var h slog.Handler
 	switch o.format {
 	case "text":

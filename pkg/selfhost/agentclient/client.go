@@ -20,6 +20,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // The deadlines that package wire declares. A shorter one in the caller's context counts.
@@ -72,7 +73,7 @@ type StatusError struct {
 }
 
 func (e *StatusError) Error() string {
-	return fmt.Sprintf("agent %s %s: HTTP %d: %s", e.Addr, e.Path, e.Code, e.Message)
+	return fmt.Sprintf("agent %s %s: HTTP %d: %s", e.Addr, e.Path, e.Code, text.Plain(e.Message))
 }
 
 // AsRefusal returns the refusal in err, or nil.

@@ -72,7 +72,7 @@ func (t *teller) say(format string, a ...any) {
 	if t.width != nil {
 		fmt.Fprint(t.out, "\r\x1b[K")
 	}
-	fmt.Fprintf(t.out, format+"\n", a...)
+	fmt.Fprintf(text.Writer{To: t.out}, format+"\n", a...)
 }
 
 // chapter begins one: a title, and times count from now on.

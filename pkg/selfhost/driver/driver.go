@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/pivot"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // Config of a driver.
@@ -131,7 +132,7 @@ type RefusedError struct{ Refusals []pivot.Refusal }
 func (e *RefusedError) Error() string {
 	var rows []string
 	for _, r := range e.Refusals {
-		rows = append(rows, r.Text())
+		rows = append(rows, text.Plain(r.Text()))
 	}
 	return strings.Join(rows, "\n")
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/pivot/advice"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // AskedWith adds flags to the commands that the status tells, so that they ask the same agents.
@@ -36,7 +37,7 @@ func (r *Status) NextText() string {
 }
 
 // Waiting is what `status --wait` says on the way. about changes only when the situation does.
-func (r *Status) Waiting() (about, text string) {
+func (r *Status) Waiting() (about, words string) {
 	for _, a := range r.Advice {
 		about += a.Situation + " " + a.Node + ";"
 	}
@@ -51,7 +52,7 @@ func waysText(ways []advice.Way, indent int) (s string) {
 	for _, w := range ways {
 		s += Wrap(OneLine(w.Text), indent) + "\n"
 		for _, c := range w.Commands {
-			s += strings.Repeat(" ", indent+2) + c + "\n"
+			s += strings.Repeat(" ", indent+2) + text.Plain(c) + "\n"
 		}
 	}
 	return s

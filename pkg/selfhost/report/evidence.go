@@ -13,7 +13,7 @@ import (
 // Evidence tells what a data directory holds.
 func (p Printer) Evidence(ev datadir.Evidence) {
 	say := func(name, format string, args ...any) {
-		p.Printf("%-17s %s\n", name, fmt.Sprintf(format, args...))
+		p.Sayf("%-17s %s\n", name, fmt.Sprintf(format, args...))
 	}
 	class := string(ev.Class)
 	if class == "" {

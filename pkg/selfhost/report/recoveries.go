@@ -98,7 +98,7 @@ func (p Printer) printSince(all []Accepted) {
 		if more := s.Keys - len(s.Names); more > 0 {
 			p.Printf("  and %d more keys\n", more)
 		}
-		p.Printf("all of it, on %s:\n  bootstrap datadir writes %s --above %d\n", s.Node, text.Word(s.Dir), s.Above)
+		p.Sayf("all of it, on %s:\n  bootstrap datadir writes %s --above %d\n", s.Node, text.Word(s.Dir), s.Above)
 	}
 }
 
@@ -126,7 +126,7 @@ func (p Printer) Recoveries(r Recoveries, whole bool) {
 			} else if time.Since(x.Began) > time.Hour {
 				x.Outcome = "cut short"
 			}
-			p.Printf(row, x.ID, by, epoch, took, OneLine(x.Outcome))
+			p.Sayf(row, x.ID, by, epoch, took, OneLine(x.Outcome))
 		}
 	}
 	p.printSince(r.Since)

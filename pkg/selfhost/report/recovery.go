@@ -1,9 +1,7 @@
 package report
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -273,12 +271,6 @@ func foundText(sl wire.SlotEvidence) string {
 		return "no leader"
 	}
 	return string(sl.Class)
-}
-
-func JSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
-	enc.SetIndent("", "  ")
-	return enc.Encode(v)
 }
 
 // conditionText names alarms and authentication in the data of a copy.

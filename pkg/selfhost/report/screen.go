@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/term"
+
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // WatchEvery is the pause between two observations of `status --watch`.
@@ -52,18 +54,19 @@ func NewScreen(out io.Writer) *Screen {
 	return w
 }
 
-func (w *Screen) Show(at time.Time, text string) {
-	changed := text != w.last
+func (w *Screen) Show(at time.Time, page string) {
+	page = text.Lines(page)
+	changed := page != w.last
 	if changed {
-		w.last, w.since = text, at
+		w.last, w.since = page, at
 	}
 	if w.size == nil {
 		if changed {
-			fmt.Fprintf(w.out, "--- %s\n%s\n", at.UTC().Format(time.DateTime+" UTC"), text)
+			fmt.Fprintf(w.out, "--- %s\n%s\n", at.UTC().Format(time.DateTime+" UTC"), page)
 		}
 		return
 	}
-	w.redraw(w.header(at), strings.Split(strings.TrimRight(text, "\n"), "\n"))
+	w.redraw(w.header(at), strings.Split(strings.TrimRight(page, "\n"), "\n"))
 }
 
 // header shows the time, and for how long nothing has changed.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 func (r *Status) Text() string {
@@ -28,7 +29,7 @@ func (r *Status) Text() string {
 		fmt.Fprintf(&b, "\n%s\n", Wrap(fmt.Sprintf("first certificate to expire: %s of %s, on %s (%d days)",
 			c.Name, c.Node, c.NotAfter.Format(time.DateOnly), int(c.NotAfter.Sub(r.Time).Hours()/24)), 0))
 	}
-	return b.String() + "\n" + r.NextText()
+	return text.Lines(b.String() + "\n" + r.NextText())
 }
 
 func (r *Status) leaderText() string {
@@ -42,9 +43,9 @@ func (r *Status) leaderText() string {
 
 func (r *Status) memberTable(b *strings.Builder) {
 	if r.ListFrom != "" && r.Quorum.held() {
-		fmt.Fprintf(b, "\nthis is the list as %s knows it", r.ListFrom)
+		fmt.Fprintf(b, "\nthis is the list as %s knows it", text.Plain(r.ListFrom))
 	} else if r.ListFrom != "" {
-		fmt.Fprintf(b, "\nno leader answers; this is the list as %s last knew it", r.ListFrom)
+		fmt.Fprintf(b, "\nno leader answers; this is the list as %s last knew it", text.Plain(r.ListFrom))
 	}
 	name := r.shortNames()
 	row := "%-16s " + column(15, r.Members, func(m Member) string { return place(m, name) }) +
@@ -65,7 +66,7 @@ func (r *Status) memberTable(b *strings.Builder) {
 		if m.DBSize != 0 {
 			db = Bytes(m.DBSize)
 		}
-		fmt.Fprintf(b, row, m.ID, place(m, name), role, m.Health, term, index, lag, db)
+		Printer{b}.Sayf(row, m.ID, place(m, name), role, m.Health, term, index, lag, db)
 	}
 	if len(r.Members) == 0 {
 		b.WriteString("(none could be read)\n")
@@ -102,7 +103,7 @@ func (r *Status) nodeTable(b *strings.Builder) {
 	for _, n := range r.Nodes {
 		line := fmt.Sprintf(row, name(n.Name), shortAddress(n.Address), n.Agent, cut(n.Seed, 12), cut(n.Member, 12),
 			cut(n.Proxy, 14))
-		b.WriteString(strings.TrimRight(line, " \n") + "\n")
+		b.WriteString(text.Plain(strings.TrimRight(line, " \n")) + "\n")
 		if n.Driver != "" {
 			fmt.Fprintf(b, "%s\n", Wrap("driven by "+n.Driver, 16))
 		}

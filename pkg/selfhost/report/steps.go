@@ -171,7 +171,7 @@ func catchUps(v *driver.View) []catchUp {
 	}
 	var out []catchUp
 	for _, m := range v.State.Learners() {
-		c := catchUp{node: m.Node, want: leader.Etcd.Index}
+		c := catchUp{node: OneLine(m.Node), want: leader.Etcd.Index}
 		if n := v.Node(m.Node); n != nil && n.Obs != nil {
 			if sl := n.Obs.SlotOf(slotOf(m)); sl != nil && sl.Etcd != nil {
 				c.have = min(sl.Etcd.Applied, c.want)

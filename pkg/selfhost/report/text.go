@@ -1,6 +1,7 @@
 package report
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -69,7 +70,7 @@ func withoutDomain[T any](nodes []T, name func(T) string) func(string) string {
 
 func slotOf(m pivot.Member) wire.Slot { return wire.Slot(m.Slot) }
 
-// Printer prints for people. It replaces control characters, which may come from other machines.
+// Printer prints for people. It escapes control characters, which may come from other machines.
 type Printer struct{ io.Writer }
 
 func (p Printer) Printf(format string, args ...any) {
@@ -89,6 +90,13 @@ func (p Printer) Sayf(format string, args ...any) {
 		}
 	}
 	p.Printf(format, args...)
+}
+
+// JSON prints for programs, in a form that is harmless on a terminal too.
+func JSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(text.Writer{To: w})
+	enc.SetIndent("", "  ")
+	return enc.Encode(v)
 }
 
 // Bytes is a size in at most six columns: "987B", "1.2M", "105M", "2.0G".

@@ -1,6 +1,9 @@
 package wire
 
-import "github.com/etcd-selfhost/etcd-selfhost/pkg/refusals"
+import (
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/refusals"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
+)
 
 // Refusal is a named no (HTTP status 409): nothing was changed.
 type Refusal struct {
@@ -12,7 +15,7 @@ type Refusal struct {
 }
 
 // Error names the cause, what was found, and what to do (pkg/refusals).
-func (r *Refusal) Error() string { return refusals.Text(r.Name, r.Node, r.Found, r.Want) }
+func (r *Refusal) Error() string { return text.Plain(refusals.Text(r.Name, r.Node, r.Found, r.Want)) }
 
 // Reply is the response of RPCs that return nothing else.
 type Reply struct {
