@@ -166,10 +166,6 @@ func (a *app) archiveFind(ctx context.Context, f archiveFlags, p thisnode.Past, 
 	if from.Time.IsZero() {
 		return config.Usagef("--since %s is not a time; write it as '14:03' or '24h ago'", since)
 	}
-	look := "bootstrap archive look"
-	if f.url != "" {
-		look += " --url " + text.Word(f.url)
-	}
 	if err := a.ownArchive(&f); err != nil {
 		return err
 	}
@@ -202,7 +198,13 @@ func (a *app) archiveFind(ctx context.Context, f archiveFlags, p thisnode.Past, 
 	case len(found.Changes) == 0:
 		a.sayf("no key with %s was written since %s in %s\n", word, text.Time(from.Time), found.Timeline)
 	case before > 0:
-		a.sayf("before the first of these deletions: %s --to index:%d\n", look, before)
+		look := []string{"archive", "look", "--to", fmt.Sprint("index:", before)}
+		for _, name := range []string{"age-key", "cluster", "epoch", "branch"} { // an index counts in one past only
+			if flag := a.called.Flag(name); flag != nil && flag.Changed {
+				look = append(look, "--"+name, text.Word(flag.Value.String()))
+			}
+		}
+		a.sayf("before the first of these deletions: %s\n", a.toldLine(look...))
 	}
 	return nil
 }

@@ -172,7 +172,7 @@ func (a *app) printRestored(r restore.Report) {
 		a.sayf("lacks     %s\n", l)
 	}
 	for _, n := range r.Notes {
-		a.sayf("note      %s\n", n)
+		a.sayf("note      %s\n", a.told(n))
 	}
 }
 

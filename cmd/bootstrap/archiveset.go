@@ -114,7 +114,7 @@ func (a *app) archiveSet(ctx context.Context, f setFlags, url string) error {
 	if err != nil {
 		return err
 	}
-	a.printf("the agents now upload to %s; `bootstrap status` shows how far they are\n", url)
+	a.tellf("the agents now upload to %s; `bootstrap status` shows how far they are\n", url)
 	if month != "" {
 		a.printf("%s\n", month)
 	}

@@ -116,7 +116,7 @@ func (a *app) archiveStatus(ctx context.Context, f archiveFlags, p thisnode.Past
 func (a *app) printStatus(st archiveStatus) {
 	a.sayf("archive %s\n", st.URL)
 	for _, b := range st.Agents {
-		a.sayf("  %-9s %s\n", b.Node, report.Shipping(b))
+		a.sayf("  %-9s %s\n", b.Node, a.told(report.Shipping(b)))
 	}
 	a.sayf("%s, begun %s\n", st.Timeline, text.Time(st.Timeline.Created))
 	if st.Whose != "" {
@@ -129,7 +129,7 @@ func (a *app) printStatus(st archiveStatus) {
 		report.Bytes(st.Bytes))
 	a.printReach(st.Restores)
 	for _, n := range st.Notes {
-		a.sayf("  note      %s\n", n)
+		a.sayf("  note      %s\n", a.told(n))
 	}
 	if st.Checkpoint != nil {
 		a.printf("  the last moment was %s ago\n", time.Duration(st.AgeSeconds*float64(time.Second)).Round(time.Second))

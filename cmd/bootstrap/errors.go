@@ -66,7 +66,7 @@ func (a *app) report(ctx context.Context, cmd string, err error) int {
 	if code == exitDone {
 		return code
 	}
-	said := text.Error(err)
+	said := a.told(text.Error(err))
 	var stopped *goOn
 	switch {
 	case code == exitRefused:

@@ -210,8 +210,8 @@ func (a *app) driven(res driver.Result, err error, ctx context.Context, j journe
 		return err
 	}
 	if alarms := report.Alarms(res.View); len(alarms) > 0 {
-		fmt.Fprintf(a.stderr, "WARNING: etcd refuses writes, because the alarm %s is on. `bootstrap status` says "+
-			"what to do.\n", alarms[0].Type)
+		fmt.Fprintf(a.stderr, "WARNING: etcd refuses writes, because the alarm %s is on. `%s` says what to do.\n",
+			alarms[0].Type, a.toldLine("status"))
 	}
 	if res.Steps == 0 {
 		a.printf("nothing to do: %s\n", j.nothing)
@@ -227,7 +227,7 @@ func (a *app) driven(res driver.Result, err error, ctx context.Context, j journe
 // the same command may run again after an interrupt.
 func (a *app) missing(ids []wire.ID) {
 	for _, id := range ids {
-		a.printf("%s\n", report.Wrap(fmt.Sprintf("--forget-learner %s: no member of the list has this ID. Either it "+
+		a.tellf("%s\n", report.Wrap(fmt.Sprintf("--forget-learner %s: no member of the list has this ID. Either it "+
 			"was removed before, or the ID is wrong: `bootstrap status` lists the members", id), 0))
 	}
 }

@@ -260,8 +260,8 @@ func (a *app) pkiRenew(ctx context.Context, bundle string, unasked bool) error {
 	if _, own := err.(*wire.Refusal); err != nil && !own { // a refusal of this node has its own way out
 		return fmt.Errorf("%w\nIf no agent accepts this node's certificates any more, run this on a node that has the "+
 			"CA's key:\n  bootstrap pki bundle --node-name %s --address %s\nThen copy the file here, and run:\n"+
-			"  bootstrap pki renew --bundle %[2]s.bundle.json\nOr, %[4]s", err, id.Node.Name, id.Node.Address,
-			pki.WithoutKey)
+			"  %s\nOr, %s", err, id.Node.Name, id.Node.Address,
+			a.toldLine("pki", "renew", "--bundle", id.Node.Name+".bundle.json"), pki.WithoutKey)
 	}
 	return err
 }

@@ -134,8 +134,8 @@ func (a *app) printMoved(r agent.Moved, f readdressFlags) {
 	a.printf("\nnode %s is done. If %s names its address, change it there too. Next:\n", r.Node, config.DefaultFile)
 	start := "systemctl start etcd-selfhost-agent"
 	if len(f.nodes) == 1 && strings.HasPrefix(f.nodes[0], r.Node+"=") {
-		a.printf("  %s\n  then tell the other nodes, with the present address of every node:\n    bootstrap pivot "+
-			"--nodes NAME=IP,…\n", start)
+		a.printf("  %s\n  then tell the other nodes, with the present address of every node:\n    %s\n", start,
+			a.toldLine("pivot", "--nodes", "NAME=IP,…"))
 		return
 	}
 	a.printf("  run the same command on every other node: --nodes %s\n  then, on each node: %s\n",

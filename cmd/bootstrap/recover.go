@@ -141,7 +141,13 @@ func (a *app) recover(ctx context.Context, f recoverFlags) error {
 		if err != nil {
 			return err
 		}
-		return a.out().Plan(f.Asked, v, f.out)
+		if f.out == "json" {
+			return a.out().Plan(f.Asked, v, f.out)
+		}
+		var plan strings.Builder
+		err = report.Printer{Writer: &plan}.Plan(f.Asked, v, f.out)
+		a.tellf("%s", plan.String())
+		return err
 	}
 	if a.sources().ArchiveToRead(f.Asked) != "" || f.Req.Outside != nil {
 		if _, err := a.surveyed(ctx, cfg, &f); err != nil {
@@ -203,7 +209,7 @@ func namesKnown(v *driver.LossView, req driver.LossRequest) error {
 
 func (a *app) recoverNow(ctx context.Context, d *driver.Driver, node string, f recoverFlags) error {
 	_, err := d.RecoverWhole(ctx, f.Req,
-		driver.RecoverOptions{Node: node, Say: a.printf, Check: func(v *driver.LossView) error {
+		driver.RecoverOptions{Node: node, Say: a.tellf, Check: func(v *driver.LossView) error {
 			return namesKnown(v, f.Req)
 		}})
 	if refusal := new(driver.RefusedError); errors.As(err, &refusal) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"os/signal"
@@ -33,6 +34,8 @@ type app struct {
 	log        *slog.Logger
 	// running is set when flags, environment and file were understood.
 	running bool
+	// called is the command that runs.
+	called *cobra.Command
 	// health is what status has found.
 	health report.Health
 }
@@ -158,7 +161,7 @@ func (a *app) body(f func(context.Context, []string) error, src func() config.So
 		if err := a.load(cmd.Flags(), src()); err != nil {
 			return err
 		}
-		a.running = true
+		a.running, a.called = true, cmd
 		return f(cmd.Context(), args)
 	}
 }
@@ -198,3 +201,6 @@ func (a *app) out() report.Printer { return report.Printer{Writer: a.stdout} }
 
 func (a *app) printf(format string, args ...any) { a.out().Printf(format, args...) }
 func (a *app) sayf(format string, args ...any)   { a.out().Sayf(format, args...) }
+
+// tellf is printf for a message that may tell a command.
+func (a *app) tellf(format string, args ...any) { a.printf("%s", a.told(fmt.Sprintf(format, args...))) }

@@ -5,14 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/report"
-	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 	"github.com/spf13/cobra"
 )
 
@@ -96,7 +93,7 @@ func (a *app) status(ctx context.Context, f statusFlags) error {
 	if a.health = r.Health; f.out == "json" {
 		return report.JSON(a.stdout, r)
 	}
-	a.printf("%s", r.Text())
+	a.printf("%s", a.told(r.Text()))
 	return nil
 }
 
@@ -123,20 +120,6 @@ func (a *app) look(ctx context.Context, d *driver.Driver) (*report.Status, error
 	return r, err
 }
 
-// askedWith are the flags that a told command needs to ask the same agents. What a variable or the config
-// file says holds for it anyway.
-func (a *app) askedWith() (words []string) {
-	s := a.set
-	for _, f := range [][2]string{{"config", s.Config}, {"state-dir", s.StateDir}, {"pki-dir", s.PKIDir},
-		{"agents", strings.Join(s.Agents, ",")}, {"agent-port", strconv.Itoa(s.Ports.Agent)},
-		{"identity", s.Identity}} {
-		if s.Given(f[0]) == "--"+f[0] {
-			words = append(words, "--"+f[0], text.Word(f[1]))
-		}
-	}
-	return words
-}
-
 // awaitWell looks until all is well. When ctx ends, it returns the last look that was complete.
 func (a *app) awaitWell(ctx context.Context, d *driver.Driver) (last *report.Status, lastErr error) {
 	for told := ""; ; {
@@ -156,7 +139,7 @@ func (a *app) awaitWell(ctx context.Context, d *driver.Driver) (last *report.Sta
 		}
 		if about != told {
 			told = about
-			report.Printer{Writer: a.stderr}.Printf("%s", words)
+			report.Printer{Writer: a.stderr}.Printf("%s", a.told(words))
 		}
 		select {
 		case <-ctx.Done():
@@ -180,9 +163,9 @@ func (a *app) watch(ctx context.Context, d *driver.Driver, out string) error {
 		case out == "json":
 			fmt.Fprintln(a.stderr, err) // stdout is for programs
 		case err != nil:
-			w.Show(time.Now(), report.WrapLines(err.Error()))
+			w.Show(time.Now(), report.WrapLines(a.told(err.Error())))
 		default:
-			w.Show(r.Time, r.Text())
+			w.Show(r.Time, a.told(r.Text()))
 		}
 		select {
 		case <-ctx.Done():

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agentclient"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // defaultTokenTTL is also how long kubeadm keeps the certificates for a further control-plane
@@ -82,8 +83,8 @@ func (a *app) tokenCreate(ctx context.Context, f tokenFlags) error {
 		if err != nil {
 			return err
 		}
-		join := fmt.Sprintf("bootstrap join %s --token %s --ca-cert-hash %s", addr, r.Token,
-			strings.Join(r.CACertHashes, ","))
+		join := fmt.Sprintf("bootstrap join %s --token %s --ca-cert-hash %s", text.Word(addr), text.Word(r.Token),
+			text.Word(strings.Join(r.CACertHashes, ",")))
 		switch {
 		case f.out == "json":
 			return report.JSON(a.stdout, createdToken{wire.V, r.Entry, r.Token, r.CACertHashes, join})

@@ -24,6 +24,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/report"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/restore"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // Server serves the data of a moment on this machine.
@@ -226,8 +227,9 @@ func (l Server) serve(ctx context.Context, listen net.Listener, socket, dir stri
 	url := "https://" + listen.Addr().String()
 	l.Printf("\nThe data is served until Ctrl-C, and removed then. To read it:\n  etcdctl --endpoints %s --cacert "+
 		"%s --cert %s --key %s get /registry/ --prefix --keys-only\n",
-		url, pki.CertFile(pkiDir, pki.CA), pki.CertFile(pkiDir, pki.APIServerEtcdClient),
-		pki.KeyFile(pkiDir, pki.APIServerEtcdClient))
+		text.Word(url), text.Word(pki.CertFile(pkiDir, pki.CA)),
+		text.Word(pki.CertFile(pkiDir, pki.APIServerEtcdClient)),
+		text.Word(pki.KeyFile(pkiDir, pki.APIServerEtcdClient)))
 	if l.Apiserver != "" {
 		return l.runApiserver(ctx, url, dir)
 	}

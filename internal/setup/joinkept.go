@@ -53,7 +53,7 @@ func asideCommand(id wire.Identity, now time.Time) (string, error) {
 			names = append(names, text.Word(name))
 		}
 	}
-	return fmt.Sprintf("(cd %s && mkdir -p %s && mv %s %[2]s)", text.Word(id.DataDir),
+	return fmt.Sprintf("(cd %s && mkdir -p %s && mv -- %s %[2]s)", text.Word(id.DataDir),
 		"attic/before-join-"+now.UTC().Format("20060102T150405Z"), strings.Join(names, " ")), nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/restore"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // Past says which cluster's data is meant, and which branch of it.
@@ -73,7 +74,8 @@ func (n Node) Which(ctx context.Context, s *archive.Store, epoch uint64, p Past)
 		case t.Epoch == 0 && (p.Branch == "" || p.Branch == id):
 			t.Timeline = o
 		default:
-			t.Notes = append(t.Notes, fmt.Sprintf("epoch %d has another branch too: --branch %s", o.Epoch, id))
+			t.Notes = append(t.Notes, fmt.Sprintf("epoch %d has another branch too: --branch %s", o.Epoch,
+				text.Word(id)))
 		}
 	}
 	if t.Epoch == 0 {

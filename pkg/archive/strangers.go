@@ -57,7 +57,7 @@ func (l Lineage) Whose() string {
 // Choices are the clusters that a message offers, and the flag that means each.
 func Choices(families []Lineage) (whose, flags []string) {
 	for _, f := range families {
-		whose, flags = append(whose, f.Whose()), append(flags, "--cluster "+f.Newest().ClusterID)
+		whose, flags = append(whose, f.Whose()), append(flags, "--cluster "+text.Word(f.Newest().ClusterID))
 	}
 	return whose, flags
 }

@@ -78,7 +78,7 @@ func TestPivotByCommand(t *testing.T) {
 		t.Errorf("status: %s", st)
 	}
 	for _, line := range strings.Split(st.Stdout, "\n") {
-		if len([]rune(line)) > 80 {
+		if len([]rune(line)) > 80 && !strings.Contains(line, "--state-dir") { // a command is never broken
 			t.Errorf("status line of %d columns: %q", len([]rune(line)), line)
 		}
 	}

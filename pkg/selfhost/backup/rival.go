@@ -86,7 +86,7 @@ func (s *Shipper) notApart(ctx context.Context, t archive.Timeline, there []arch
 func (s *Shipper) tell(where string) {
 	s.rival.seen = time.Now()
 	text := "another machine writes as this cluster too, to " + where +
-		": one is a copy of the other. Switch off the one that is not wanted; bootstrap archive list shows both pasts"
+		": one is a copy of the other. Switch off the one that is not wanted; `bootstrap archive list` shows both pasts"
 	var before string
 	s.note(func(st *State) { before, st.Rival = st.Rival, text })
 	if before == "" {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 const (
@@ -112,7 +113,7 @@ func (v *vault) open(ctx context.Context) error {
 	if _, err := v.lab.Command(ctx, "archive", "set", v.url, "--state-dir", v.lab.Nodes[0].StateDir()); err != nil {
 		return errors.Join(err, v.s3.stop())
 	}
-	v.note("bootstrap archive set '%s'", v.url)
+	v.note("bootstrap archive set %s", text.Word(v.url))
 	return nil
 }
 
@@ -210,7 +211,7 @@ func (v *vault) destroy() error {
 func (v *vault) recover(ctx context.Context, from string, more ...string) error {
 	args := append([]string{"recover", "--state-dir", v.lab.Nodes[0].StateDir(), "--from", from,
 		"--accept-loss", "--yes"}, more...)
-	v.note("bootstrap recover --from '%s' --accept-loss --yes %s", from, strings.Join(more, " "))
+	v.note("bootstrap recover --from %s --accept-loss --yes %s", text.Word(from), strings.Join(more, " "))
 	v.wait("the cluster is built from the archive")
 	var err error
 	for try := range 2 * attestTries { // an agent says that a disk is gone when it has looked at it

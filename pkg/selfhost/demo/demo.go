@@ -12,11 +12,13 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/lab"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // Options of a demo.
@@ -274,7 +276,8 @@ func (s *story) end(made bool, failed error) error {
 	}
 	if s.Keep {
 		s.say("\nThe nodes keep running in %s. Look at them, and end them, with:", s.Dir)
-		s.say("  %s status --state-dir %s\n  kill $(pgrep -f %s)", s.Binary, s.lab.Nodes[0].StateDir(), s.Dir)
+		s.say("  %s status --state-dir %s\n  kill $(pgrep -f %s)", text.Word(s.Binary),
+			text.Word(s.lab.Nodes[0].StateDir()), text.Word(regexp.QuoteMeta(s.Dir)))
 		return nil
 	}
 	if s.operate != nil {

@@ -49,7 +49,7 @@ func ReportText(r wire.RecoveryReport) string {
 			orNone(bd.KeptEndedBecause))
 		say("  revision %d, it was %d; everything older is compacted", bd.Revision, bd.RevisionBefore)
 		if bd.Last > 0 {
-			say("  what a node of the epoch before went on to accept above entry %d: bootstrap recover report, once "+
+			say("  what a node of the epoch before went on to accept above entry %d: `bootstrap recover report`, once "+
 				"it is taken back", bd.Last)
 		}
 		say("  alarms cleared: %s; masterleases dropped: %d; auth: %t; replayed by etcd %s",

@@ -16,14 +16,14 @@ import (
 const width = 80
 
 // OneLine puts a text of several lines on one line.
-func OneLine(s string) string { return text.Plain(strings.Join(strings.Fields(s), " ")) }
+func OneLine(s string) string { return text.Plain(strings.Join(text.Fields(s), " ")) }
 
-// Wrap breaks s into indented lines of at most 80 columns. A longer word gets a line of its own.
+// Wrap breaks s into indented lines of at most 80 columns. A longer word or command gets a line of its own.
 func Wrap(s string, indent int) string {
 	in := strings.Repeat(" ", indent)
 	var lines []string
 	line := ""
-	for _, w := range strings.Fields(s) {
+	for _, w := range text.Fields(s) {
 		if line != "" && indent+utf8.RuneCountInString(line)+1+utf8.RuneCountInString(w) > width {
 			lines, line = append(lines, in+line), ""
 		}

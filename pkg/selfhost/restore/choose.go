@@ -173,7 +173,7 @@ func (r *restorer) earlier(ctx context.Context, all archive.Lineage, line []arch
 		}
 		if c, err := r.has(ctx, all[i]); c != nil && err == nil {
 			refusal.Found += fmt.Sprintf("; %s has it, from which this one does not come", all[i])
-			flags := "--cluster " + all[i].ClusterID
+			flags := "--cluster " + text.Word(all[i].ClusterID)
 			if !r.o.AsSource {
 				flags = fmt.Sprintf("--epoch %d %s", all[i].Epoch, flags)
 			}

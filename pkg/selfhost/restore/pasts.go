@@ -217,7 +217,8 @@ func twoPasts(ps []onePast, found string) *wire.Refusal {
 		if !p.end.Time.IsZero() {
 			said += fmt.Sprintf(" until %s, to revision %d", text.Time(p.end.Time), p.end.Revision)
 		}
-		has, flags = append(has, said+" ("+archive.NodesText(p.Nodes.All())+")"), append(flags, "--branch "+p.id())
+		has = append(has, said+" ("+archive.NodesText(p.Nodes.All())+")")
+		flags = append(flags, "--branch "+text.Word(p.id()))
 	}
 	if found == "" {
 		found = fmt.Sprintf("two pasts of epoch %d of cluster %s, both written since they parted (a machine was "+

@@ -52,7 +52,7 @@ func (o *Options) flag(to Target) string {
 	if o.AsSource {
 		return "--from " + text.Word(SourceOf(o.Store.URL(), to))
 	}
-	return "--to " + to.String()
+	return "--to " + text.Word(to.String())
 }
 
 // Forecast is what a restore would reach, by names and headers alone: nothing of it
