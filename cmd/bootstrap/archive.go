@@ -58,7 +58,7 @@ func (f *archiveFlags) open(ctx context.Context) (*archive.Store, error) {
 	if f.url == "" {
 		return nil, config.Usagef("--url is missing: file:///DIR or s3://BUCKET/PREFIX")
 	}
-	if _, err := archive.ParseURL(f.url); err != nil {
+	if _, err := archive.ParseStoredURL(f.url); err != nil {
 		return nil, config.Usagef("--url: %w", err)
 	}
 	return archive.Open(ctx, f.url)
@@ -90,6 +90,9 @@ directory: it may be a disk that is not mounted.`,
 		RunE: a.verb(func(ctx context.Context, _ []string) error {
 			if f.url == "" {
 				return config.Usagef("--url is missing: file:///DIR or s3://BUCKET/PREFIX")
+			}
+			if _, err := archive.ParseURL(f.url); err != nil {
+				return err
 			}
 			if err := a.node().Credentials(); err != nil {
 				return err

@@ -54,7 +54,7 @@ func (a *app) archiveCheck(ctx context.Context, f archiveFlags) error {
 	if err := a.ownArchive(&f); err != nil {
 		return err
 	}
-	loc, err := archive.ParseURL(f.url)
+	loc, err := archive.ParseStoredURL(f.url)
 	if err != nil {
 		return config.Usagef("%w", err)
 	}

@@ -180,6 +180,8 @@ func (a *app) ownArchive(f *archiveFlags) error {
 				"it one")
 		}
 		f.url = spec.Backup.URL
+	} else if _, err := archive.ParseURL(f.url); err != nil {
+		return config.Usagef("--url: %w", err)
 	}
 	return a.node().Credentials()
 }

@@ -64,6 +64,9 @@ func (a *app) archiveShip(ctx context.Context, f shipFlags) error {
 	if f.URL == "" {
 		return config.Usagef("--url is missing: file:///DIR or s3://BUCKET/PREFIX")
 	}
+	if _, err := archive.ParseURL(f.URL); err != nil {
+		return err
+	}
 	if err := a.node().ShipDefaults(&f.Shipped); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/archive"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/restore"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/seedbuild"
@@ -99,6 +100,9 @@ func (a *app) seedBuild(ctx context.Context, f seedFlags) error {
 	o, recorded, err := a.seedOptions(ctx, f)
 	if err != nil {
 		return err
+	}
+	if strings.Contains(f.Archive, "#") { // not ParseURL: an agent passes the URL that is stored
+		return archive.ErrFragment
 	}
 	if f.Archive != "" {
 		done, err := a.node().WithArchive(ctx, f.SeedArchive, &o)

@@ -46,7 +46,7 @@ const checks = "check-"
 // both again. tell, which may be nil, hears of each finding at once. An error is about the
 // URL or ctx alone.
 func Check(ctx context.Context, rawURL string, tell func(Finding)) ([]Finding, error) {
-	loc, err := ParseURL(rawURL)
+	loc, err := ParseStoredURL(rawURL)
 	if err != nil {
 		return nil, err
 	}

@@ -71,7 +71,7 @@ func Create(ctx context.Context, rawURL string) (*Store, error) {
 }
 
 func connect(ctx context.Context, rawURL string) (*Store, error) {
-	loc, err := ParseURL(rawURL)
+	loc, err := ParseStoredURL(rawURL)
 	if err != nil {
 		return nil, err
 	}

@@ -49,23 +49,45 @@ const (
 // Anything else is an error that says what was expected, without the URL's credentials should
 // somebody have put some into it.
 func ParseURL(s string) (Location, error) {
+	l, err := ParseStoredURL(s)
+	if err != nil {
+		return l, err
+	}
+	_, query, asks := strings.Cut(s, "?")
+	_, err = url.ParseQuery(query)
+	switch {
+	case strings.Contains(s, "#"):
+		return Location{}, ErrFragment
+	case strings.ContainsFunc(l.Dir+l.Prefix, unicode.IsControl):
+		return Location{}, errors.New("archive URL: there is a control character in the name")
+	case asks && l.Dir != "":
+		return Location{}, errors.New("archive URL: a ? in a name is written as %3F")
+	case err != nil:
+		return Location{}, errors.New("archive URL: what follows the ? is not understood; expected as in " +
+			"?region=R&endpoint=URL")
+	}
+	return l, nil
+}
+
+// ErrFragment refuses a URL with a #, after which nothing counts.
+var ErrFragment = errors.New("archive URL: a # in a name is written as %23. If an archive was set with this URL " +
+	"before, leave out the # and what follows: that is where it lies")
+
+// ParseStoredURL is ParseURL for a URL that may be in use. The first release stored URLs of which it ignored a
+// part, such as a fragment. They go on meaning the place at which their data is.
+func ParseStoredURL(s string) (Location, error) {
 	u, err := url.Parse(s)
 	if err != nil {
 		return Location{}, errors.New("archive URL: not understood; expected file:///DIR or s3://BUCKET/PREFIX, a % " +
 			"in a name written as %25")
 	}
-	switch {
-	case u.User != nil:
+	if u.User != nil {
 		return Location{}, fmt.Errorf("archive URL %s: credentials do not belong into it; S3's are taken from "+
 			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a shared credentials file", u.Redacted())
-	case strings.Contains(s, "#"): // what follows is no part of the path
-		return Location{}, errors.New("archive URL: a # in a name is written as %23")
-	case strings.ContainsFunc(u.Path, unicode.IsControl):
-		return Location{}, errors.New("archive URL: there is a control character in the name")
 	}
 	switch u.Scheme {
 	case "file":
-		if u.Host != "" || !strings.HasPrefix(u.Path, "/") || u.RawQuery != "" || u.ForceQuery {
+		if u.Host != "" || !strings.HasPrefix(u.Path, "/") || u.RawQuery != "" {
 			return Location{}, fmt.Errorf("archive URL %q: expected file:///DIR with an absolute path and nothing "+
 				"else, a ? in a name written as %%3F", s)
 		}
@@ -87,12 +109,8 @@ func parseS3(u *url.URL) (Location, error) {
 	if p := strings.Trim(u.Path, "/"); p != "" {
 		l.Prefix = p + "/"
 	}
-	query, err := url.ParseQuery(u.RawQuery)
-	if err != nil {
-		return l, errors.New("archive URL: what follows the ? is not understood; expected as in ?region=R&endpoint=URL")
-	}
 	style, conditional := "", ""
-	for key, values := range query {
+	for key, values := range u.Query() {
 		to, ok := map[string]*string{"region": &l.Region, "endpoint": &l.Endpoint, "ca": &l.CAFile,
 			"path-style": &style,
 			"checksum":   &l.Checksum, "conditional-writes": &conditional}[key]
@@ -103,6 +121,7 @@ func parseS3(u *url.URL) (Location, error) {
 		*to = values[0]
 	}
 	l.Region = cmp.Or(l.Region, "us-east-1")
+	var err error
 	if l.PathStyle, err = parseBool("path-style", style, l.Endpoint != ""); err != nil {
 		return l, err
 	}

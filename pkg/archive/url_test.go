@@ -40,3 +40,36 @@ func TestNamesAsTheyAre(t *testing.T) {
 		}
 	}
 }
+
+// storedURLs were accepted by the first release, and led to these places.
+var storedURLs = map[string]Location{
+	"file:///backup/a#b":   {Dir: "/backup/a"},
+	"file:///a?":           {Dir: "/a"},
+	"file:///a%0Ab":        {Dir: "/a\nb"},
+	"s3://b/a#c?region=eu": {Bucket: "b", Prefix: "a/", Region: "us-east-1"},
+	"s3://b?region=eu;x":   {Bucket: "b", Region: "us-east-1"},
+}
+
+func TestStoredURLsKeepTheirPlace(t *testing.T) {
+	for url, want := range storedURLs {
+		if got, err := ParseStoredURL(url); err != nil || got != want {
+			t.Errorf("%s: %s, %v", url, got, err)
+		}
+	}
+}
+
+// A URL that is printed can be typed again.
+func FuzzURL(f *testing.F) {
+	for url := range storedURLs {
+		f.Add(url)
+	}
+	f.Add("file:///a%23b/100%25")
+	f.Add("s3://b/a b?endpoint=https://127.0.0.1:7070&ca=/a%26b&conditional-writes=0")
+	f.Fuzz(func(t *testing.T, url string) {
+		if l, err := ParseURL(url); err == nil {
+			if again, err := ParseURL(l.String()); err != nil || again != l {
+				t.Errorf("%q is printed as %s, which is %s, %v", url, l, again, err)
+			}
+		}
+	})
+}

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
@@ -39,6 +40,9 @@ func (w *whose) look(v *driver.View, want *wire.Backup, now time.Time, ask func(
 	if v.Spec == nil || !want.On() || v.Spec.Backup.On() && v.Spec.Backup.URL == want.URL {
 		*w = whose{}
 		return nil
+	}
+	if strings.Contains(want.URL, "#") { // the agents would take it for one that is in use, and ignore the rest
+		return &Refusal{Name: ReasonSettings, Found: "backup.url has a #", Want: "%23 for a # in a name"}
 	}
 	if w.of.Same(want) && !w.at.IsZero() && (w.refused == nil || now.Sub(w.at) < whoseEvery) {
 		return w.refused

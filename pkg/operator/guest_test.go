@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
@@ -47,5 +48,15 @@ func TestOthersArchive(t *testing.T) {
 	}
 	if b := backupBeside(other, v.Spec.Backup); !b.Same(v.Spec.Backup) {
 		t.Errorf("a person's word is gone: %+v", b)
+	}
+}
+
+func TestFragmentOnlyIfStored(t *testing.T) {
+	want := &wire.Backup{URL: "file:///backup/a#b"}
+	for _, stored := range []*wire.Backup{nil, want} {
+		v := &driver.View{Spec: &wire.Spec{Backup: stored}}
+		if r := new(whose).look(v, want, time.Now(), nil); (r != nil) != (stored == nil) {
+			t.Errorf("with %v stored: %v", stored, r)
+		}
 	}
 }

@@ -297,7 +297,7 @@ func retention(r wire.Retention) archive.Retention {
 func openOrMake(ctx context.Context, url string) (*archive.Store, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	if loc, err := archive.ParseURL(url); err != nil || loc.Dir != "" {
+	if loc, err := archive.ParseStoredURL(url); err != nil || loc.Dir != "" {
 		return archive.Open(ctx, url)
 	}
 	return archive.Create(ctx, url)

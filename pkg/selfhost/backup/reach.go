@@ -37,7 +37,7 @@ func ReachMain(ctx context.Context, in io.Reader, out io.Writer) error {
 }
 
 func (j ReachJob) reach(ctx context.Context) (r wire.ArchiveReach, err error) {
-	loc, err := archive.ParseURL(j.URL)
+	loc, err := archive.ParseStoredURL(j.URL)
 	if err != nil {
 		return r, err
 	}

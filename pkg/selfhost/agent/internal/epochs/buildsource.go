@@ -40,7 +40,7 @@ func (ep *Epochs) source(in wire.BuildRequest) (string, error) {
 		return "", wire.BadRequest{Err: errors.New("a build names one source: slot, attic entry, snapshot file, " +
 			"directory or a moment of an archive")}
 	case in.Moment != "":
-		return "archive:" + in.Archive + "@" + in.Moment, nil
+		return "archive:" + withoutFragment(in.Archive) + "@" + in.Moment, nil
 	case in.Slot == wire.SlotMember, in.Slot == wire.SlotSeed:
 		return "datadir:" + ep.Identity.SlotDir(in.Slot), nil
 	case in.Slot != "":
@@ -67,7 +67,7 @@ func (ep *Epochs) archiveArgs(in wire.BuildRequest) ([]string, error) {
 	}
 	args := []string{"--epoch", strconv.FormatUint(in.Number, 10)}
 	if in.Moment == "" {
-		args = append(args, "--archive", in.Archive, "--complete="+strconv.FormatBool(in.Complete))
+		args = append(args, "--archive", withoutFragment(in.Archive), "--complete="+strconv.FormatBool(in.Complete))
 	}
 	if in.ArchiveEpoch != 0 {
 		args = append(args, "--archive-epoch", strconv.FormatUint(in.ArchiveEpoch, 10), "--branch",
@@ -77,6 +77,12 @@ func (ep *Epochs) archiveArgs(in wire.BuildRequest) ([]string, error) {
 		return args, nil
 	}
 	return append(args, "--age-key", in.AgeKey), ep.outside(in.OnNode, in.AgeKey, false)
+}
+
+// withoutFragment is the same place in a form that the builder's command line takes (archive.ParseStoredURL).
+func withoutFragment(url string) string {
+	url, _, _ = strings.Cut(url, "#")
+	return url
 }
 
 // outside admits a path of this node that a person named: said in one way only, no
