@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // staticPod is one of kubelet's manifests: it takes every regular file whose name does not
@@ -64,7 +65,7 @@ type volume struct {
 // readManifests reads kubelet's directory. What is neither a pod nor named like a manifest
 // is none. Errors name each file that cannot be read.
 func readManifests(dir string) (out []staticPod, errs []error) {
-	found, err := filepath.Glob(filepath.Join(dir, "[^.]*"))
+	found, err := filepath.Glob(filepath.Join(text.Literal(dir), "[^.]*"))
 	if err != nil {
 		return nil, []error{err}
 	}

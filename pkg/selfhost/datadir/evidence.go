@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // The parts of Evidence cross between processes, so they are of package wire.
@@ -128,7 +129,7 @@ func (ev *Evidence) fillPages(path string) error {
 
 // allRead: each database in dir gives its bytes to the last. Where a disk fails it does not.
 func allRead(dir string) bool {
-	files, err := filepath.Glob(filepath.Join(dir, "*db"))
+	files, err := filepath.Glob(filepath.Join(text.Literal(dir), "*db"))
 	for _, name := range files {
 		err = errors.Join(err, readToEnd(name))
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // Note is ATTIC/NAME.json: what the directory ATTIC/NAME was when it was retired.
@@ -76,7 +77,7 @@ func Retire(lock *Lock, id wire.Identity, slot wire.Slot, info Info, reason stri
 
 // Notes reads the attic's notes by entry name; an absent attic has none.
 func Notes(id wire.Identity) (map[string]Note, error) {
-	paths, err := filepath.Glob(filepath.Join(id.Attic(), "*.json"))
+	paths, err := filepath.Glob(filepath.Join(text.Literal(id.Attic()), "*.json"))
 	if err != nil {
 		return nil, fmt.Errorf("list the attic: %w", err)
 	}

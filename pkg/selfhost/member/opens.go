@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // mayOpen refuses where the kernel does not let this process open a file that etcd
@@ -18,7 +19,7 @@ import (
 func mayOpen(id wire.Identity, slot wire.Slot) error {
 	var files []string
 	for _, pattern := range []string{"member/snap/db", "member/wal/*.wal"} {
-		found, _ := filepath.Glob(filepath.Join(id.SlotDir(slot), pattern)) // the patterns are fixed: no error
+		found, _ := filepath.Glob(filepath.Join(text.Literal(id.SlotDir(slot)), pattern)) // valid patterns
 		files = append(files, found...)
 	}
 	for _, path := range files {

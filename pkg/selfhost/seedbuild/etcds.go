@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/version"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // etcd is one that a build can run. The embedded one has no binary.
@@ -31,7 +32,7 @@ func EtcdOf(ctx context.Context, spec wire.Spec, ask AskVersion) (string, error)
 // EtcdsIn is Options.EtcdFor for a node's folder of binaries. It takes the latest patch.
 func EtcdsIn(dir string, ask AskVersion) func(context.Context, string) (string, string, error) {
 	return func(ctx context.Context, minor string) (binary, version string, err error) {
-		found, err := filepath.Glob(filepath.Join(dir, "*"+minor+".*", "etcd"))
+		found, err := filepath.Glob(filepath.Join(text.Literal(dir), "*"+minor+".*", "etcd"))
 		best := -1
 		for _, f := range found {
 			name := strings.TrimPrefix(filepath.Base(filepath.Dir(f)), "v")

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/datadir"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // Rest is what follows Options.Tail on a snapshot file where memory is not to hold all of
@@ -96,7 +97,7 @@ func (b *builder) replayPart(ctx context.Context) error {
 
 // removeLog takes the log away that was replayed; it is a copy.
 func (b *builder) removeLog() error {
-	old, err := filepath.Glob(filepath.Join(snapDir(b.first()), "*.snap"))
+	old, err := filepath.Glob(filepath.Join(text.Literal(snapDir(b.first())), "*.snap"))
 	for _, path := range append(old, walDir(b.first())) {
 		err = errors.Join(err, os.RemoveAll(path))
 	}

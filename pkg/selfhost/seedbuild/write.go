@@ -23,6 +23,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/datadir"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 func walDir(dir string) string  { return filepath.Join(dir, "member", "wal") }
@@ -168,7 +169,7 @@ func syncMember(dir string) error {
 
 // private takes from everybody else what etcd's snapshot files would show (field case L11).
 func private(dir string) error {
-	files, err := filepath.Glob(filepath.Join(snapDir(dir), "*"))
+	files, err := filepath.Glob(filepath.Join(text.Literal(snapDir(dir)), "*"))
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // DefaultKeep is how many journals that were set aside stay: with the one being
@@ -20,7 +21,7 @@ const DefaultKeep = 8
 
 // old lists the journals that were set aside in dir, newest first.
 func old(dir string) ([]wire.JournalFile, error) {
-	names, err := filepath.Glob(filepath.Join(dir, "journal-*.jsonl"))
+	names, err := filepath.Glob(filepath.Join(text.Literal(dir), "journal-*.jsonl"))
 	if err != nil {
 		return nil, err
 	}

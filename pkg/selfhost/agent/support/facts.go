@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/version"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // unitsDeadline bounds one question to systemd.
@@ -102,8 +103,8 @@ type certificates struct {
 func (c *collection) certificates() certificates {
 	id := c.o.Node
 	out := certificates{Checked: pki.Inspect(id.PKIDir, id.Node, nil, c.o.Now()), Files: []certificate{}}
-	files, _ := filepath.Glob(filepath.Join(id.PKIDir, "*.crt"))
-	parent, _ := filepath.Glob(filepath.Join(filepath.Dir(id.PKIDir), "*.crt"))
+	files, _ := filepath.Glob(filepath.Join(text.Literal(id.PKIDir), "*.crt"))
+	parent, _ := filepath.Glob(filepath.Join(text.Literal(filepath.Dir(id.PKIDir)), "*.crt"))
 	for _, f := range append(files, parent...) {
 		b, err := os.ReadFile(f)
 		if err != nil {

@@ -23,6 +23,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/member"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/seedbuild"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // buildRun is a build that this agent started. The build outlives the agent, and a later agent
@@ -217,7 +218,7 @@ func (ep *Epochs) spawnBuild(number uint64, argv []string) error {
 // endBuilds ends all builds but that of the number keep. No promise stands for the others, and
 // nobody could use their seeds.
 func (ep *Epochs) endBuilds(keep uint64) error {
-	locks, err := filepath.Glob(ep.Identity.SlotDir(wire.SlotSeed) + ".build-*.lock")
+	locks, err := filepath.Glob(text.Literal(ep.Identity.SlotDir(wire.SlotSeed)) + ".build-*.lock")
 	for _, lock := range locks {
 		if lock == ep.Identity.SeedBuild(keep)+".lock" {
 			continue

@@ -13,13 +13,14 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/journal"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/datadir"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // StaleBuilds lists seeds that were built and never used, and whose epoch number has passed. They
 // hold only copies of their sources.
 func (ep *Epochs) StaleBuilds() (out []string, err error) {
 	prefix := ep.Identity.SlotDir(wire.SlotSeed) + ".build-"
-	found, err := filepath.Glob(prefix + "*")
+	found, err := filepath.Glob(text.Literal(prefix) + "*")
 	if err != nil {
 		return nil, err
 	}

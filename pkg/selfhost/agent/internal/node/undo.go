@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // resetPrefix begins the names of what a reset put aside.
@@ -149,7 +150,7 @@ func dataFiles(id wire.Identity) []string {
 	for _, slot := range state.Slots {
 		out = append(out, id.SlotGate(slot), id.SlotClients(slot))
 	}
-	builds, _ := filepath.Glob(id.SlotDir(wire.SlotSeed) + ".build-*") // the pattern is fixed: no error
+	builds, _ := filepath.Glob(text.Literal(id.SlotDir(wire.SlotSeed)) + ".build-*") // the pattern is fixed: no error
 	return append(out, builds...)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/datadir"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/member"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // Record notes what shows by itself: that a slot's log exists, where it lies, the IDs that a seed
@@ -34,7 +35,7 @@ func (sl *Slots) recordSlot(slot wire.Slot) error {
 		return nil
 	}
 	if !r.Recorded {
-		if wals, err := filepath.Glob(filepath.Join(sl.Identity.SlotDir(slot), "member", "wal",
+		if wals, err := filepath.Glob(filepath.Join(text.Literal(sl.Identity.SlotDir(slot)), "member", "wal",
 			"*.wal")); err != nil || len(wals) == 0 {
 			return err
 		}
@@ -67,7 +68,7 @@ func (sl *Slots) recordDisk(slot wire.Slot) error {
 		return err
 	}
 	dir := sl.Identity.SlotDir(slot)
-	if wals, err := filepath.Glob(filepath.Join(dir, "member", "wal", "*.wal")); err != nil || len(wals) == 0 {
+	if wals, err := filepath.Glob(filepath.Join(text.Literal(dir), "member/wal/*.wal")); err != nil || len(wals) == 0 {
 		return err
 	}
 	d, there, err := datadir.DiskOf(dir)
