@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/internal/thisnode"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/datadir"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/port"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
@@ -227,7 +228,7 @@ func (n *Node) checkData(ctx context.Context, dry bool) ([]error, error) {
 	}
 	var strange []string
 	for _, e := range entries {
-		if !ours[e.Name()] && (n.kept == nil || !leftByRecovery(n.ID, e.Name())) {
+		if name := durable.FinalName(e.Name()); !ours[name] && (n.kept == nil || !leftByRecovery(n.ID, name)) {
 			strange = append(strange, e.Name())
 		}
 	}

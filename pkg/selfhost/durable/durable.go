@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"github.com/google/renameio/v2"
 	"golang.org/x/sys/unix"
@@ -20,12 +21,19 @@ import (
 // content survives power loss; after an error the old content is still whole,
 // or the new one is: never a mixture.
 func WriteFile(path string, data []byte, mode fs.FileMode) error {
-	if err := renameio.WriteFile(path, data, mode, renameio.WithStaticPermissions(mode)); err != nil {
+	// Left to itself renameio begins in /tmp, where a kill would leave a private key.
+	beside := renameio.WithTempDir(filepath.Dir(path))
+	if err := renameio.WriteFile(path, data, mode, renameio.WithStaticPermissions(mode), beside); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	// renameio does not fsync the directory, so the rename itself could be lost.
 	return SyncDir(filepath.Dir(path))
 }
+
+var halfWritten = regexp.MustCompile(`^\.(.*\D)\d+$`)
+
+// FinalName is the name that a file was to get if a killed WriteFile has left it, and else its own.
+func FinalName(name string) string { return halfWritten.ReplaceAllString(name, "$1") }
 
 // SyncDir makes the entries of dir durable.
 func SyncDir(dir string) error {
