@@ -73,7 +73,7 @@ The file holds private keys: only root may read it. It can be used once.`,
 		}
 		return a.pkiBundle(f)
 	})
-	cmd.Flags().StringArrayVar(&f.signed, "signed", nil,
+	config.PathsFlag(cmd.Flags(), &f.signed, "signed",
 		"take the certificates for this host's requests from `DIR`, or from a file; repeat it for several")
 	bind(cmd, &f.ca, "ca", "with --signed: `FILE` with the CA that etcd is to trust (default: the node's ca.crt)")
 	outputFlag(cmd, &f.format)

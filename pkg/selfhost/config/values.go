@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/pflag"
@@ -48,6 +49,12 @@ func asList(f *pflag.Flag) {
 	f.DefValue = plain(f.DefValue) // or the help would name "[]" as a default
 }
 
+// PathsFlag defines a list that only line breaks part, because a file's name may have a comma.
+func PathsFlag(fs *pflag.FlagSet, p *[]string, name, usage string) {
+	fs.StringArrayVar(p, name, *p, usage)
+	asList(fs.Lookup(name))
+}
+
 var errNoSize = errors.New("write a number of bytes, or a size with its unit, as in 8Gi")
 
 // size is a number of bytes, which may have a unit as in an EtcdCluster.
@@ -72,8 +79,14 @@ func (s *Settings) checkPlaces(flags *pflag.FlagSet) (err error) {
 			!f.Changed && s.given[f.Name] == "" {
 			return
 		}
-		if why := oddPlace(f.Value.String(), f.Changed); why != "" {
-			err = errorf(s.where(f.Name), "%q %s", f.Value.String(), why)
+		paths := []string{f.Value.String()}
+		if l, ok := f.Value.(pflag.SliceValue); ok {
+			paths = l.GetSlice()
+		}
+		for _, path := range paths {
+			if why := oddPlace(path, f.Changed); why != "" {
+				err = errorf(s.where(f.Name), "%q %s", path, why)
+			}
 		}
 	})
 	return err
@@ -90,6 +103,8 @@ func oddPlace(path string, typed bool) string {
 		return "begins with ~, which no shell has replaced with a home directory; write the whole path"
 	case path != strings.TrimSpace(path):
 		return "begins or ends with a blank or a line break; take that out"
+	case strings.ContainsFunc(path, unicode.IsControl):
+		return "has a line break or another control character in it; name one path, without that"
 	case !typed && !filepath.IsAbs(path):
 		return "does not begin with /, so it would be another place in each working directory; write the whole path"
 	}

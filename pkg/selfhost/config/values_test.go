@@ -52,7 +52,7 @@ func TestOddPlaces(t *testing.T) {
 		path          string
 		typed, stored bool // whether it is accepted as a flag, and from elsewhere
 	}{{"~/new", false, false}, {"/etcd\r", false, false}, {"/etcd\u00a0", false, false}, {"etcd", true, false},
-		{"“/etcd”", true, false}, {"/my etcd", true, true}, {"~/old", true, true}} {
+		{"“/etcd”", true, false}, {"/my etcd", true, true}, {"~/old", true, true}, {"/a\nb", false, false}} {
 		eachSource(t, "data-dir", c.path, func(_ *Settings, typed bool, err error) {
 			if (err == nil) != (typed && c.typed || !typed && c.stored) {
 				t.Errorf("%q, as a flag %t: %v", c.path, typed, err)

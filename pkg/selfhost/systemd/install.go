@@ -77,6 +77,10 @@ func PlanInstall(ctx context.Context, m Manager, dir string, units []Unit, stale
 	changed := map[string]bool{}
 	reload := false
 	for _, u := range units {
+		if u.unfit != "" {
+			return nil, fmt.Errorf("%s would have a line break or another control character in %s; use a name "+
+				"without it", u.Name, u.unfit)
+		}
 		path := filepath.Join(dir, u.Name)
 		have, err := ours(path)
 		if err != nil {

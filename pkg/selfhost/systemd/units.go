@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // The units of a node.
@@ -49,6 +50,9 @@ type Unit struct {
 	Name string
 	// Content is the whole file.
 	Content string
+
+	// unfit is a line that no unit can have.
+	unfit string
 }
 
 // Params are what units depend on.
@@ -204,8 +208,16 @@ func unit(name string, head, service section, wantedBy string) Unit {
 }
 
 func file(name string, head section, kind string, body section, wantedBy string) Unit {
-	return Unit{Name: name, Content: marker + "[Unit]\n" + strings.Join(head, "\n") + "\n\n[" + kind + "]\n" +
-		strings.Join(body, "\n") + "\n\n[Install]\nWantedBy=" + wantedBy + "\n"}
+	u := Unit{Name: name, Content: marker}
+	for _, line := range slices.Concat(section{"[Unit]"}, head, section{"", "[" + kind + "]"}, body,
+		section{"", "[Install]", "WantedBy=" + wantedBy}) {
+		if strings.Contains(line, "\n") || text.Lines(line) != line {
+			line = text.Plain(line)
+			u.unfit = line
+		}
+		u.Content += line + "\n"
+	}
+	return u
 }
 
 func seconds(d time.Duration) string { return strconv.Itoa(int(d / time.Second)) }

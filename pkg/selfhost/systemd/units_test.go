@@ -109,3 +109,25 @@ func TestWanted(t *testing.T) {
 		t.Error("no command was taken for one")
 	}
 }
+
+// No name makes a setting of its own, and no unit is installed with another name than the one that was meant.
+func FuzzUnits(f *testing.F) {
+	for _, name := range []string{"a b", "a\nExecStartPre=/bin/true", "a\rb", "a\x00", `a\`} {
+		f.Add(name)
+	}
+	usual, dir := Units(defaults()), f.TempDir()
+	f.Fuzz(func(t *testing.T, name string) {
+		p := defaults()
+		p.Binary, p.Identity.DataDir, p.Identity.StateDir, p.AgentFlags = name, name, name, []string{name}
+		for i, u := range Units(p) {
+			if strings.Count(u.Content, "\n") != strings.Count(usual[i].Content, "\n") ||
+				strings.ContainsAny(u.Content, "\r\x00") || strings.Contains(u.Content, "\\\n") {
+				t.Errorf("%q: %s", name, u.Content)
+			}
+		}
+		_, err := PlanInstall(t.Context(), nil, dir, Units(p), nil)
+		if err == nil && strings.ContainsAny(name, "\n\r\x00") {
+			t.Errorf("%q would be installed", name)
+		}
+	})
+}
