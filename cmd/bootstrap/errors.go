@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-selfhost/etcd-selfhost/pkg/archive"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
@@ -66,7 +65,7 @@ func (a *app) report(ctx context.Context, cmd string, err error) int {
 	if code == exitDone {
 		return code
 	}
-	said := a.told(text.Error(err))
+	said := a.told(withoutPasswords(text.Error(err), a.args))
 	var stopped *goOn
 	switch {
 	case code == exitRefused:
@@ -130,25 +129,6 @@ func wordOf(what string) cobra.PositionalArgs {
 		}
 		return fmt.Errorf("takes one argument, %s, but also got %q", what, args[1])
 	}
-}
-
-// noSecretKey refuses a secret age key that was given instead of its file's name, before a
-// message or a log can repeat it.
-func noSecretKey(args []string) error {
-	for i, arg := range args {
-		name, value, ok := strings.Cut(arg, "=")
-		if !ok && i > 0 {
-			name, value = args[i-1], arg
-		}
-		if archive.IsSecretKey(value) || archive.IsSecretKey(arg) {
-			if !strings.HasPrefix(name, "--") {
-				name = "an argument"
-			}
-			return fmt.Errorf("%s is a secret key itself, which is not repeated here. Write it to a file that only "+
-				"you can read, and name that file", name)
-		}
-	}
-	return nil
 }
 
 // flagError says in plain words what is wrong with a flag.

@@ -34,6 +34,7 @@ type app struct {
 	log        *slog.Logger
 	// running is set when flags, environment and file were understood.
 	running bool
+	args    []string
 	// called is the command that runs.
 	called *cobra.Command
 	// health is what status has found.
@@ -54,7 +55,8 @@ func signalContext() (context.Context, func()) {
 
 // run executes one command line and returns its exit code.
 func (a *app) run(ctx context.Context, args []string) int {
-	if err := noSecretKey(args); err != nil {
+	a.args = args
+	if err := noSecretKey(args, a.environ); err != nil {
 		return a.report(ctx, "bootstrap", &config.UsageError{Err: err})
 	}
 	root := a.root()
