@@ -2,6 +2,7 @@ package supportbundle
 
 import (
 	"archive/tar"
+	"bytes"
 	"compress/gzip"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/support"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/version"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/text"
 )
 
 // bundleIndex is index.json of a support bundle, its last file.
@@ -63,17 +65,17 @@ func (b *Bundle) problem(format string, args ...any) {
 }
 
 // add writes one file; size is what it has where cut says that this is its end.
-func (b *Bundle) add(path string, text []byte, size int64, cut bool) error {
-	text = support.Redact(text)
-	h := &tar.Header{Name: b.root + path, Mode: 0o600, Size: int64(len(text)), ModTime: b.Index.Time,
+func (b *Bundle) add(path string, content []byte, size int64, cut bool) error {
+	path, content = text.Plain(path), []byte(text.Lines(string(support.Redact(content))))
+	h := &tar.Header{Name: b.root + path, Mode: 0o600, Size: int64(len(content)), ModTime: b.Index.Time,
 		Format: tar.FormatPAX}
 	if err := b.tar.WriteHeader(h); err != nil {
 		return fmt.Errorf("write the bundle: %w", err)
 	}
-	if _, err := b.tar.Write(text); err != nil {
+	if _, err := b.tar.Write(content); err != nil {
 		return fmt.Errorf("write the bundle: %w", err)
 	}
-	f := indexFile{Path: path, Bytes: len(text)}
+	f := indexFile{Path: path, Bytes: len(content)}
 	if cut {
 		f.Size = size
 	}
@@ -95,6 +97,13 @@ func (b *Bundle) part(n indexNode, r *wire.SupportReply) error {
 			strings.HasPrefix(f.Path, "/") {
 			n.Problems = append(n.Problems, f.Path+": left out, as too much or no path of a bundle")
 			continue
+		}
+		if strings.HasPrefix(f.Path, "manifests/") { // an agent of the first release sends them with their secrets
+			var err error
+			if f.Content, err = support.RedactManifest(bytes.NewReader(f.Content)); err != nil {
+				n.Problems = append(n.Problems, f.Path+": left out: "+err.Error())
+				continue
+			}
 		}
 		if err := b.add(nodePath(n.Name)+f.Path, f.Content, f.Size, f.Cut); err != nil {
 			return err

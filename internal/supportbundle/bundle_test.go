@@ -22,7 +22,8 @@ func TestSupportBundleFile(t *testing.T) {
 	b := New(&file, "x", time.Unix(1, 0))
 	err := b.part(indexNode{Name: "cp-1", Source: "its agent"},
 		&wire.SupportReply{Version: "v1", Problems: []string{"no journal"}, Files: []wire.SupportFile{
-			{Path: "logs/a.log", Content: []byte("token: abcdefgh\nend"), Size: 900, Cut: true},
+			{Path: "logs/a.log", Content: []byte("token: abcdefgh\nend\a"), Size: 900, Cut: true},
+			{Path: "manifests/a\n", Content: []byte("env:\n- name: A\n  value: sesame\n")},
 			{Path: "../cp-2/b", Content: []byte("b")}, {Path: "/etc/passwd", Content: []byte("c")},
 			{Path: "big", Content: make([]byte, support.MaxBytes)},
 		}})
@@ -47,10 +48,13 @@ func TestSupportBundleFile(t *testing.T) {
 		}
 		files[h.Name] = string(text)
 	}
-	if got := files["x/nodes/cp-1/logs/a.log"]; got != "token: <secret>\nend" {
+	if got := files["x/nodes/cp-1/logs/a.log"]; got != "token: <secret>\nend\\a" {
 		t.Errorf("a log: %q", got)
 	}
-	if len(files) != 3 {
+	if got := files[`x/nodes/cp-1/manifests/a\n`]; !strings.Contains(got, "value: <secret>") {
+		t.Errorf("a manifest as the first release sends it: %q", got)
+	}
+	if len(files) != 4 {
 		t.Errorf("files: %v", files)
 	}
 	for _, want := range []string{"cp-2 (): nobody answers connection refused", "no journal", "status: nobody answers",
@@ -61,7 +65,7 @@ func TestSupportBundleFile(t *testing.T) {
 	}
 	var index bundleIndex
 	if err := json.Unmarshal([]byte(files["x/index.json"]), &index); err != nil || index.V != wire.SupportV ||
-		len(index.Nodes) != 2 || len(index.Files) != 1 {
+		len(index.Nodes) != 2 || len(index.Files) != 2 {
 		t.Errorf("index: %v, %+v", err, index)
 	}
 }

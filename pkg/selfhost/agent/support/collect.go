@@ -183,7 +183,7 @@ func (c *collection) state() {
 	for _, p := range c.newest(id.StateDir, ".json", ".unreadable", ".jsonl") {
 		name := filepath.Base(p)
 		switch {
-		case strings.HasSuffix(name, ".bundle.json"):
+		case strings.Contains(name, ".bundle.json"):
 			continue
 		case name == wire.FileJournal:
 			c.file("state/"+name, p, maxRecent)

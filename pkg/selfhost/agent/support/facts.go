@@ -28,6 +28,9 @@ import (
 // unitsDeadline bounds one question to systemd.
 const unitsDeadline = 3 * time.Second
 
+// systemdRuns exists where it does (sd_booted(3)).
+var systemdRuns = "/run/systemd/system"
+
 func about() map[string]string {
 	out := map[string]string{"version": version.Version, "go": runtime.Version(), "arch": runtime.GOARCH}
 	for name, file := range map[string]string{"kernel": "/proc/version", "uptime": "/proc/uptime",
@@ -152,7 +155,7 @@ func (c *collection) listing() []byte {
 				return nil
 			}
 			fmt.Fprintf(&b, "%s %12d %s %s\n", info.Mode(), info.Size(), info.ModTime().UTC().Format(time.RFC3339),
-				path)
+				text.Plain(path))
 			return nil
 		})
 		if err != nil {
@@ -176,7 +179,7 @@ func (c *collection) listing() []byte {
 
 // units are systemd's words about the agent's unit and kubelet, where there is one.
 func (c *collection) units(ctx context.Context) {
-	if _, err := os.Stat("/run/systemd/system"); err != nil {
+	if _, err := os.Stat(systemdRuns); err != nil {
 		return
 	}
 	for name, argv := range map[string][]string{
@@ -189,8 +192,10 @@ func (c *collection) units(ctx context.Context) {
 		if err != nil && !errors.Is(err, exec.ErrNotFound) {
 			c.problem("%s: %v", argv[0], err)
 		}
-		if len(out) > 0 {
-			c.put(name, out[max(0, len(out)-maxFile):], int64(len(out)), len(out) > maxFile)
+		if len(out) > maxFile { // half a line may be a secret without its name
+			c.put(name, wholeLines(out[len(out)-maxFile:]), int64(len(out)), true)
+		} else if len(out) > 0 {
+			c.add(name, out)
 		}
 	}
 }

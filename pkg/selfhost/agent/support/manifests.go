@@ -1,6 +1,7 @@
 package support
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -26,46 +27,46 @@ func (c *collection) manifests() {
 	}
 }
 
-// readManifest returns a pod without its secrets and comments. It goes by the structure, because a
-// variable's name and its value are on two lines, and no name says that a value is harmless.
 func readManifest(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	var pod map[string]any
-	if yaml.NewDecoder(io.LimitReader(f, maxFile)).Decode(&pod) != nil { // its error may quote a secret
-		return nil, errors.New("it is not valid YAML, so its secrets cannot be told from the rest")
-	}
-	hideValues(pod)
-	return yaml.Marshal(pod)
+	return RedactManifest(f)
 }
 
-var secretFlag = regexp.MustCompile(`(?i)^--[\w-]*(?:` + secretNames + `)$`)
+// RedactManifest returns a pod without its secrets and comments. It goes by the structure, because a
+// variable's name and its value are on two lines, and no name says that a value is harmless.
+func RedactManifest(r io.Reader) ([]byte, error) {
+	var pod yaml.Node                                                    // a node, so that aliases are not unfolded
+	if yaml.NewDecoder(io.LimitReader(r, maxFile)).Decode(&pod) != nil { // its error may quote a secret
+		return nil, errors.New("it is not valid YAML, so its secrets cannot be told from the rest")
+	}
+	hideValues(&pod)
+	return yaml.Marshal(&pod)
+}
+
+var secretFlag = regexp.MustCompile(`(?i)^--[\w-]{0,100}(?:` + secretNames + `)$`)
 
 // hideValues replaces the values of variables, of probes' headers and of flags that name a secret.
-func hideValues(part any) {
-	const hidden = "<secret>"
-	switch part := part.(type) {
-	case map[string]any:
-		for key, v := range part {
-			if key == "value" {
-				part[key] = hidden
-			}
-			hideValues(v)
+func hideValues(part *yaml.Node) {
+	part.HeadComment, part.LineComment, part.FootComment = "", "", ""
+	for i, v := range part.Content {
+		word, last := meant(v).Value, i+1 == len(part.Content)
+		switch flag, _, joined := strings.Cut(word, "="); {
+		case secretFlag.MatchString(flag) && joined:
+			hide(v, flag+"=")
+		case !last && (secretFlag.MatchString(flag) || part.Kind == yaml.MappingNode && i%2 == 0 && word == "value"):
+			hide(part.Content[i+1], "")
 		}
-	case []any:
-		for i, v := range part {
-			word, _ := v.(string)
-			switch flag, _, joined := strings.Cut(word, "="); {
-			case !secretFlag.MatchString(flag):
-				hideValues(v)
-			case joined:
-				part[i] = flag + "=" + hidden
-			case i+1 < len(part):
-				part[i+1] = hidden
-			}
-		}
+		hideValues(v)
 	}
+}
+
+func meant(n *yaml.Node) *yaml.Node { return cmp.Or(n.Alias, n) }
+
+func hide(n *yaml.Node, kept string) {
+	n = meant(n)
+	*n = yaml.Node{Kind: yaml.ScalarNode, Anchor: n.Anchor, Value: kept + "<secret>"}
 }
