@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/journal"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agentclient"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/config"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
@@ -67,6 +68,10 @@ func (a *app) journal(ctx context.Context, out string, last int, inAll bool) err
 			return nil, nil, err
 		}
 		r := readJournals(ctx, agentclient.NewClient(c.TLS, c.Ports.Agent), v.Nodes, last)
+		if last > journal.Kept && len(r.Entries) >= journal.Kept {
+			fmt.Fprintf(a.stderr, "An agent gives its newest %d entries at most. Older ones are in the files in its "+
+				"state directory that `%s` lists.\n", journal.Kept, a.toldLine("journal", "files"))
+		}
 		if inAll {
 			r.Entries = r.Entries[max(0, len(r.Entries)-last):]
 		}
