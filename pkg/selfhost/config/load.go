@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,7 +48,7 @@ func (s *Settings) Load(flags *pflag.FlagSet, src Sources) (unknown []string, er
 			return unknown, err
 		}
 	}
-	if err := s.checkPlaces(flags); err != nil {
+	if err := cmp.Or(s.checkPlaces(flags), checkTypedSANs(flags)); err != nil {
 		return unknown, err
 	}
 	return unknown, s.check()

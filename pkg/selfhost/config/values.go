@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -109,4 +110,16 @@ func oddPlace(path string, typed bool) string {
 		return "does not begin with /, so it would be another place in each working directory; write the whole path"
 	}
 	return ""
+}
+
+// checkTypedSANs refuses a mistyped IP, which would go into certificates as a DNS name. A file or variable with
+// one may be in use.
+func checkTypedSANs(flags *pflag.FlagSet) error {
+	sans, _ := flags.GetStringSlice("extra-sans") // not every command has the flag
+	for _, san := range sans {
+		if flags.Changed("extra-sans") && strings.Trim(san, "0123456789.") == "" && net.ParseIP(san) == nil {
+			return errorf("--extra-sans", "%q is neither an IP address nor a DNS name", san)
+		}
+	}
+	return nil
 }

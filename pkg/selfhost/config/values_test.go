@@ -60,3 +60,11 @@ func TestOddPlaces(t *testing.T) {
 		})
 	}
 }
+
+func TestMistypedIPIsNoName(t *testing.T) {
+	eachSource(t, "extra-sans", "10.0.0.3,10.0.0.300", func(_ *Settings, typed bool, err error) {
+		if strings.Contains(fmt.Sprint(err), `"10.0.0.300"`) != typed {
+			t.Errorf("as a flag %t: %v", typed, err)
+		}
+	})
+}
