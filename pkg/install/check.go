@@ -3,7 +3,6 @@ package install
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -62,12 +61,11 @@ func judgeNode(n *corev1.Node, want wire.NodeRef) (lacks string, refused *wire.R
 	}
 	at := ""
 	for _, a := range n.Status.Addresses {
-		if a.Type == corev1.NodeInternalIP {
-			at = a.Address // as the operator reads it: the first
-			break
+		if a.Type == corev1.NodeInternalIP && (at == "" || want.IsAt(a.Address)) {
+			at = a.Address
 		}
 	}
-	if at != "" && !isAt(want, at) {
+	if at != "" && !want.IsAt(at) {
 		return "", refusal("NodeAddress", n.Name, "the Node's InternalIP is "+at+", its agent is at "+
 			strings.Join(append([]string{want.Address}, want.MoreAddresses...), ", "),
 			"the kubeconfig of this cluster, and a kubelet with --node-ip "+want.Address)
@@ -80,16 +78,6 @@ func judgeNode(n *corev1.Node, want wire.NodeRef) (lacks string, refused *wire.R
 			ControlPlaneLabel), nil
 	}
 	return "", nil
-}
-
-func isAt(n wire.NodeRef, addr string) bool {
-	ip, err := netip.ParseAddr(addr)
-	for _, a := range append([]string{n.Address}, n.MoreAddresses...) {
-		if have, e := netip.ParseAddr(a); err == nil && e == nil && have.Unmap() == ip.Unmap() {
-			return true
-		}
-	}
-	return false
 }
 
 // sameAPI compares with the API on record at the agents, where there is one.

@@ -23,7 +23,7 @@ const (
 )
 
 // engine is what lives longer than a turn of one object: connections, and the
-// run under way. Nothing that is decided rests on it.
+// run under way. An operator that has just started knows less, and so concludes less.
 type engine struct {
 	name   types.NamespacedName
 	look   *driver.Driver
@@ -33,6 +33,9 @@ type engine struct {
 	stored *wire.Spec   // last found at the agents
 	view   *driver.View // the last look
 	silent silence      // since when nodes have been silent
+	sights map[string]sight
+	seen   map[string]bool // nodes whose Node was seen in this epoch
+	readIn uint64          // the epoch of the last look before this turn read the API
 	links  links
 	whose  whose // the archive that the object names
 
@@ -101,12 +104,6 @@ func (e *engine) stop() {
 func (e *engine) survey(ctx context.Context, o *Operator, id identity, refs []wire.NodeRef,
 	want wire.Spec) (*driver.View, error) {
 	for {
-		if e.ports == (wire.Ports{}) {
-			e.ports = wire.DefaultPorts
-			if o.cfg.AgentPort != 0 {
-				e.ports.Agent = o.cfg.AgentPort
-			}
-		}
 		if e.look == nil || e.id != id.mark || !slices.EqualFunc(e.refs, refs, sameRef) {
 			e.close()
 			e.refs, e.id = refs, id.mark
@@ -150,8 +147,11 @@ func (o *Operator) start(e *engine, c *v1alpha1.EtcdCluster, id identity, want w
 	r := &run{want: want, cancel: cancel, done: make(chan struct{}), last: first}
 	e.run = r
 	cfg := o.driverConfig(e, id, want.Nodes)
-	object := c.DeepCopy()
+	object, epoch := c.DeepCopy(), e.view.Epoch.Number
 	cfg.Events = func(ev driver.Event) {
+		if ev.View != nil && ev.View.Epoch.Number > epoch { // want is made of what the API had before a recovery
+			cancel()
+		}
 		r.mu.Lock()
 		switch ev.Kind {
 		case driver.EventStep:

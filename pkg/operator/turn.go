@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,8 +15,6 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/pivot"
-	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agentclient"
-	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
@@ -179,10 +176,14 @@ func claimOf(t *turn, e *engine) claim {
 func (o *Operator) turn(ctx context.Context, w *world, c *v1alpha1.EtcdCluster, older []claim) (*turn, *engine) {
 	e := o.engines[c.UID]
 	if e == nil {
-		e = &engine{name: nameOf(c), silent: silence{}}
+		e = &engine{name: nameOf(c), silent: silence{}, ports: wire.DefaultPorts}
+		e.ports.Agent = cmp.Or(o.cfg.AgentPort, e.ports.Agent)
 		o.engines[c.UID] = e
 	}
 	o.finish(e)
+	if e.view != nil {
+		e.readIn = e.view.Epoch.Number
+	}
 	t := &turn{object: c}
 	want := o.judge(ctx, w, t, e, older)
 	o.steer(e, t, w, want)
@@ -197,133 +198,6 @@ func (o *Operator) turn(ctx context.Context, w *world, c *v1alpha1.EtcdCluster, 
 		}
 	}
 	return t, e
-}
-
-// judge fills t and returns what the agents are to be driven towards; nil: nothing.
-func (o *Operator) judge(ctx context.Context, w *world, t *turn, e *engine, older []claim) *wire.Spec {
-	c := t.object
-	if w.idErr != nil {
-		t.refusal = &Refusal{Name: ReasonNoCertificate, Total: true, Found: w.idErr.Error(),
-			Want: "ca.crt, tls.crt and tls.key of a driver in Secret " + o.cfg.Secret}
-		return nil
-	}
-	nodes := w.nodes[selector(&c.Spec).String()]
-	for { // the stored spec, once it is known, orders the choice
-		before := e.stored
-		t.choice = o.choose(ctx, w, &c.Spec, nodes, e)
-		if t.refusal = claimed(c, t.choice.nodes, older); t.refusal != nil {
-			return nil
-		}
-		want, refs := wantOf(c, w.api, t.choice, e.stored), t.choice.nodes
-		if want.EtcdVersion == "" && e.stored != nil && e.stored.EtcdVersion != "" {
-			want.EtcdVersion, want.Image = everyVoters(e.view) // none: as it is stored
-		}
-		if t.choice.refusal != nil {
-			want, refs = wire.Spec{}, askable(&c.Spec, nodes, e.stored)
-		}
-		v, err := e.survey(ctx, o, w.id, refs, want)
-		if before == nil && e.stored != nil {
-			continue
-		}
-		return o.obey(ctx, w, t, e, v, err, want, refs)
-	}
-}
-
-// choose chooses with what is known by now; whoever counts as lost by the object's
-// policy is left out only where another node can take the place.
-func (o *Operator) choose(ctx context.Context, w *world, spec *v1alpha1.EtcdClusterSpec, nodes []corev1.Node,
-	e *engine) choice {
-	k := known{stored: e.stored, view: e.view, exists: func(name string) pivot.Tri { return o.exists(ctx, w, name) }}
-	c := choose(spec, nodes, k)
-	if k.silent = e.silent.lost(spec, e.view, len(c.spares), o.cfg.Now()); k.silent != nil {
-		return choose(spec, nodes, k)
-	}
-	return c
-}
-
-// exists asks the API for a Node by name, once a turn; an error is no proof of
-// anything (I4).
-func (o *Operator) exists(ctx context.Context, w *world, name string) pivot.Tri {
-	if known, asked := w.exist[name]; asked {
-		return known
-	}
-	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	var n corev1.Node
-	err := o.api.Get(ctx, types.NamespacedName{Name: name}, &n)
-	out := pivot.Unknown
-	switch {
-	case err == nil:
-		out = pivot.Yes
-	case apierrors.IsNotFound(err):
-		out = pivot.No
-	}
-	w.exist[name] = out
-	return out
-}
-
-// askable are nodes whose agents may know what is stored, where the object's
-// own choice cannot be made.
-func askable(spec *v1alpha1.EtcdClusterSpec, nodes []corev1.Node, stored *wire.Spec) []wire.NodeRef {
-	if stored != nil && len(stored.Nodes) > 0 {
-		return stored.Nodes
-	}
-	var out []wire.NodeRef
-	for _, n := range candidates(spec, nodes, nil) {
-		if a := internalIP(&n); a != "" {
-			out = append(out, wire.NodeRef{Name: n.Name, Address: a})
-		}
-	}
-	return out
-}
-
-// obey says what is to be driven towards: the object's wish; where that is
-// refused, what the agents store; nothing where the agents are not ours.
-func (o *Operator) obey(ctx context.Context, w *world, t *turn, e *engine, v *driver.View, err error, want wire.Spec,
-	refs []wire.NodeRef) *wire.Spec {
-	var refused *driver.RefusedError
-	if v == nil {
-		return nil // the context's end
-	}
-	t.view = v
-	if t.refusal = otherCluster(t.object, w.api, v); t.refusal != nil {
-		return nil
-	}
-	t.past = fromThePast(t.object, v)
-	t.differs = difference(wantOf(t.object, w.api, t.choice, v.Spec), v.Spec)
-	switch {
-	case t.past.is:
-		t.refusal = &Refusal{Name: ReasonSpecFromThePast, Found: t.past.found,
-			Want: "an edit, or an annotation that confirms it"}
-	case t.choice.refusal != nil:
-		t.refusal = t.choice.refusal
-	default:
-		if t.refusal = impossible(v); t.refusal == nil {
-			t.refusal = o.othersArchive(ctx, w, e, v, want.Backup)
-		}
-	}
-	if errors.As(err, &refused) {
-		t.dec = pivot.Decision{Refusals: refused.Refusals}
-		return nil
-	}
-	if t.refusal == nil {
-		t.dec = e.look.Decide(v)
-		return v.Wanted()
-	}
-	if v, err = e.survey(ctx, o, w.id, refs, wire.Spec{}); v == nil || err != nil {
-		return nil
-	}
-	t.view, t.dec = v, e.look.Decide(v)
-	return v.Wanted()
-}
-
-// othersArchive refuses a backup into another cluster's archive: what is stored stays.
-func (o *Operator) othersArchive(ctx context.Context, w *world, e *engine, v *driver.View, b *wire.Backup) *Refusal {
-	return e.whose.look(v, b, o.cfg.Now(), func(address string, b wire.Backup) (*wire.ArchiveSight, error) {
-		c := agentclient.NewClient(w.id.tls, e.ports.Agent)
-		defer c.Close()
-		return c.BackupWhose(ctx, address, b)
-	})
 }
 
 // settled: nobody has edited the object for a moment. Of edits in quick succession

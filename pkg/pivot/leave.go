@@ -107,9 +107,12 @@ func retireLeft(s *State) Decision {
 
 // storeSpec: what a person edits is on the agents before it is called done, though
 // it asks for no step: an object of the past is told by it.
+// The leader's agent needs it even if its node leaves: it adds no member that its own spec does not name.
 func storeSpec(s *State) Decision {
+	leader := s.Member(s.Leader)
 	for _, n := range s.Nodes {
-		if n.Agent == Answers && n.SpecCurrent != Yes && s.Want.Has(n.Name) {
+		needs := s.Want.Has(n.Name) || leader != nil && leader.Node == n.Name
+		if n.Agent == Answers && n.SpecCurrent != Yes && needs {
 			return do(WriteSpec, fmt.Sprintf("%s does not have the wanted spec yet", n.Name))
 		}
 	}

@@ -41,7 +41,7 @@ func Why(err error) string {
 		return fmt.Sprintf("no answer from %s in time", where)
 	case errors.As(err, &other):
 		return fmt.Sprintf("the agent on %s has a certificate of another CA: it belongs to another cluster, or "+
-			"--identity is wrong", where)
+			"the caller's certificate does", where)
 	case errors.As(err, &bad) && bad.Reason == x509.Expired:
 		return fmt.Sprintf("the certificate of %s is not valid now: %s; renew it, or correct the clock", where,
 			strings.TrimPrefix(bad.Detail, "x509: "))

@@ -110,7 +110,7 @@ func (d *Driver) fillNode(v *View, nv *NodeView, want *wire.Spec) pivot.Node {
 		*n.Slot(pivot.SlotName(sl.Slot)) = fillSlot(v, sl)
 	}
 	n.Disk = pivot.Disk{Known: nv.Obs.Disk.TotalBytes > 0, Free: nv.Obs.Disk.FreeBytes}
-	n.Unfit = strings.Join(nv.Obs.Unfit, "; ")
+	n.Unfit = unfitFor(nv.Obs, want)
 	if want != nil && want.Target == wire.TargetSeed {
 		n.Unfit = strings.Join(nv.Obs.SeedUnfit, "; ")
 	}
@@ -248,7 +248,7 @@ func (v *View) moved(id wire.ID, at *NodeView) string {
 				if m.ID != id || len(m.PeerURLs) == 0 {
 					continue
 				}
-				if u, err := url.Parse(m.PeerURLs[0]); err == nil && !isAt(at.Ref, u.Hostname()) {
+				if u, err := url.Parse(m.PeerURLs[0]); err == nil && !at.Ref.IsAt(u.Hostname()) {
 					return fmt.Sprintf("%s lists it at %s, its agent is at %s", nv.Ref.Name, m.PeerURLs[0],
 						at.Ref.Address)
 				}

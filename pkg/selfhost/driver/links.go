@@ -69,25 +69,28 @@ func listens(sl *wire.SlotStatus) bool {
 // BrokenLinks has the agents try each other's peer ports, those of members that are to join too. What could not
 // be tried is not in the answer: an agent of the first release does not know the calls.
 func (d *Driver) BrokenLinks(ctx context.Context, v *View) []BrokenLink {
-	return d.brokenLinks(ctx, v, func(_, _ peer) bool { return true })
+	return d.brokenLinks(ctx, v.peers(), func(_, _ peer) bool { return true })
 }
 
-// cannotJoin refuses a growth in which a new member and another one would not reach each other. It takes two
-// tries that say so, because it ends a run.
-func (d *Driver) cannotJoin(ctx context.Context, v *View) (out []pivot.Refusal) {
+// brokenForJoining are the broken links of members that are to join. It takes two tries that say so.
+func (d *Driver) brokenForJoining(ctx context.Context, peers []peer) []BrokenLink {
 	joining := func(from, to peer) bool { return from.joins || to.joins }
-	if d.brokenLinks(ctx, v, joining) == nil {
+	if d.brokenLinks(ctx, peers, joining) == nil {
 		return nil
 	}
-	for _, l := range d.brokenLinks(ctx, v, joining) {
+	return d.brokenLinks(ctx, peers, joining)
+}
+
+// cannotJoin refuses a growth in which a new member and another one would not reach each other.
+func (d *Driver) cannotJoin(ctx context.Context, v *View) (out []pivot.Refusal) {
+	for _, l := range d.brokenForJoining(ctx, v.peers()) {
 		out = append(out, pivot.Refusal{Name: PeerUnreachable, Step: pivot.RegisterLearner, Node: l.To,
 			Found: l.String(), Want: "that connection, before a member is added"})
 	}
 	return out
 }
 
-func (d *Driver) brokenLinks(ctx context.Context, v *View, counts func(from, to peer) bool) []BrokenLink {
-	peers := v.peers()
+func (d *Driver) brokenLinks(ctx context.Context, peers []peer, counts func(from, to peer) bool) []BrokenLink {
 	found := make([][]BrokenLink, len(peers))
 	var wg sync.WaitGroup
 	for i, to := range peers {

@@ -489,7 +489,7 @@ func (v *LossView) home(id wire.ID, name string, urls []string, e *pivot.Evidenc
 			continue
 		}
 		for _, n := range v.Nodes {
-			if isAt(n.Ref, u.Hostname()) {
+			if n.Ref.IsAt(u.Hostname()) {
 				e.Homes[pivot.MemberID(id)] = n.Ref.Name
 				return
 			}

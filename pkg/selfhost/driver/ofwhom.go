@@ -38,7 +38,7 @@ func (v *LossView) OfWhom(ev wire.DirEvidence) (kin Kin, members []string) {
 		members = append(members, strings.TrimSpace(fmt.Sprintf("%s (%s)", m.Name, strings.Join(at, ", "))))
 		ours = ours || v.onRecord(m.ID)
 		for _, n := range v.everyNode() {
-			same = same || n.Name == name || slices.ContainsFunc(at, func(a string) bool { return isAt(n, a) })
+			same = same || n.Name == name || slices.ContainsFunc(at, func(a string) bool { return n.IsAt(a) })
 		}
 		told = told || name != "default" && name != "" || slices.ContainsFunc(at, func(a string) bool {
 			return a != "localhost" && a != "127.0.0.1"

@@ -371,7 +371,11 @@ func (v *LossView) behind(seed string) []wire.NodeRef {
 		!slices.ContainsFunc(refs, func(n wire.NodeRef) bool { return n.Name == seed }) {
 		refs = append([]wire.NodeRef{v.Nodes[i].Ref}, refs...)
 	}
-	return first(refs, seed)
+	refs = slices.Clone(first(refs, seed))
+	for i := range refs {
+		refs[i].UID = "" // the data of the new epoch may never have had that Node
+	}
+	return refs
 }
 
 // first puts a node before the others.

@@ -76,7 +76,7 @@ func (d *Driver) completeFrom(v *View, want wire.Spec) (*wire.Spec, error) {
 	for _, n := range nodes {
 		nv := v.Node(n.Name)
 		switch {
-		case nv != nil && nv.Obs != nil && n.Address != "" && !isAt(nv.Ref, n.Address):
+		case nv != nil && nv.Obs != nil && n.Address != "" && !nv.Ref.IsAt(n.Address):
 			return nil, &RefusedError{[]pivot.Refusal{{Name: "AddressDiffers", Step: pivot.WriteSpec, Node: n.Name,
 				Found: fmt.Sprintf("the command has %s, and its agent says that it is at %s", n.Address,
 					nv.Ref.Address),
@@ -89,7 +89,7 @@ func (d *Driver) completeFrom(v *View, want wire.Spec) (*wire.Spec, error) {
 				n.UID = old.UID
 			}
 		case v.Spec != nil:
-			if old, ok := v.Spec.Node(n.Name); ok && isAt(old, n.Address) {
+			if old, ok := v.Spec.Node(n.Name); ok && old.IsAt(n.Address) {
 				n = old
 			}
 		}
@@ -150,17 +150,4 @@ func somethingLeft(v *View, l wire.Leaving) bool {
 	sl := nv.Obs.SlotOf(wire.SlotMember)
 	return sl != nil && (sl.Process.State != wire.ProcDown || sl.Wanted || sl.Class != wire.ClassAbsent &&
 		sl.Class != wire.ClassEmpty && sl.Class != wire.ClassForeign)
-}
-
-// isAt says whether addr is one of the node's addresses.
-func isAt(n wire.NodeRef, addr string) bool {
-	if sameIP(n.Address, addr) {
-		return true
-	}
-	for _, a := range n.MoreAddresses {
-		if sameIP(a, addr) {
-			return true
-		}
-	}
-	return false
 }

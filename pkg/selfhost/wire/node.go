@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -155,3 +156,10 @@ func SameHost(a, b string) bool {
 
 // Now formats a time as everywhere in etcd-selfhost: RFC 3339 in UTC.
 func Now(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+
+// IsAt says whether addr is one of the node's addresses, however it is spelled.
+func (n NodeRef) IsAt(addr string) bool {
+	ip := net.ParseIP(addr)
+	is := func(own string) bool { return own == addr || ip != nil && ip.Equal(net.ParseIP(own)) }
+	return is(n.Address) || slices.ContainsFunc(n.MoreAddresses, is)
+}
