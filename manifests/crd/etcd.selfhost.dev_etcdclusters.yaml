@@ -95,8 +95,11 @@ spec:
                           restore. No node has such a key.
                         items:
                           maxLength: 2048
-                          pattern: ^age1[0-9a-z]+$
                           type: string
+                          x-kubernetes-validations:
+                          - message: must be a public key that begins with age1, such
+                              as age-keygen -y prints
+                            rule: self.matches(r'^age1[0-9a-z]+$')
                         maxItems: 16
                         type: array
                         x-kubernetes-list-type: atomic
@@ -106,7 +109,8 @@ spec:
                       The default is every day.
                     type: string
                     x-kubernetes-validations:
-                    - message: a duration such as 6h, from one minute to a year
+                    - message: must be a duration such as 6h, from one minute to a
+                        year
                       rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self)
                         >= duration('1m') && duration(self) <= duration('8760h')
                   retention:
@@ -138,7 +142,7 @@ spec:
                         description: Window is how far back every moment can be restored.
                         type: string
                         x-kubernetes-validations:
-                        - message: a duration such as 168h, ten years at most
+                        - message: must be a duration such as 168h, ten years at most
                           rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
                             && duration(self) <= duration('87600h')
                     type: object
@@ -147,7 +151,7 @@ spec:
                       is every second.
                     type: string
                     x-kubernetes-validations:
-                    - message: a duration such as 1s, from 100ms to 1h
+                    - message: must be a duration such as 1s, from 100ms to 1h
                       rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self)
                         >= duration('100ms') && duration(self) <= duration('1h')
                   url:
@@ -156,14 +160,18 @@ spec:
                       file:///DIR, a directory that every control-plane node mounts. If it is empty, nothing
                       is uploaded.
                     maxLength: 1024
-                    pattern: ^(s3://[^@\s]+|file:///[^\s]+)?$
                     type: string
+                    x-kubernetes-validations:
+                    - message: must be a URL without a blank or a password, such as
+                        s3://bucket/prefix or file:///mnt/backup
+                      rule: self.matches(r'^(s3://[^@\s]+|file:///[^\s]+)?$')
                   verifyEvery:
                     description: VerifyEvery is how often the archive is tested by
                       restoring it. The default is every day.
                     type: string
                     x-kubernetes-validations:
-                    - message: a duration such as 24h, from one minute to a year
+                    - message: must be a duration such as 24h, from one minute to
+                        a year
                       rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self)
                         >= duration('1m') && duration(self) <= duration('8760h')
                 type: object
@@ -175,23 +183,24 @@ spec:
                   pulled. Without it, and for members that are systemd units or processes of their
                   agent, etcd comes from the node's own disk.
                 maxLength: 512
-                pattern: ^[a-z0-9][a-z0-9._:/-]*(:[A-Za-z0-9_][A-Za-z0-9._-]*)?(@sha256:[0-9a-f]{64})?$
                 type: string
+                x-kubernetes-validations:
+                - message: must be the name of an image, such as example.org/etcd:3.6.16
+                  rule: self.matches(r'^[a-z0-9][a-z0-9._:/-]*(:[A-Za-z0-9_][A-Za-z0-9._-]*)?(@sha256:[0-9a-f]{64})?$')
               nodeSelector:
                 additionalProperties:
                   type: string
                 description: |-
-                  NodeSelector gives a member to every node with these labels, up to seven. If their
-                  number is even, the last node stays a spare, because an even number of members
-                  tolerates no more failures. If neither size nor nodeSelector is set, the
-                  control-plane label is used.
+                  NodeSelector has the labels of the nodes that may get a member. If it is not set, those
+                  with the control-plane label may. A node that stops matching keeps its member until
+                  another one takes its place.
                 maxProperties: 8
                 minProperties: 1
                 type: object
                 x-kubernetes-validations:
-                - message: keys must be those of labels
+                - message: keys must be those of labels, such as example.org/etcd
                   rule: self.all(k, k.size() <= 317 && k.matches(r'^([-.a-z\d]+/)?[^\W_]([-\w.]*[^\W_])?$'))
-                - message: values must be those of labels
+                - message: values must be those of labels, such as pool-1
                   rule: self.all(k, self[k].size() <= 63 && self[k].matches(r'^[-\w.]*$'))
               paused:
                 description: Paused makes the operator only observe and report. It
@@ -207,7 +216,8 @@ spec:
                       agents recover.
                     type: string
                     x-kubernetes-validations:
-                    - message: a duration such as 90s or 2m30s, a week at most
+                    - message: must be a duration such as 90s or 2m30s, a week at
+                        most
                       rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self)
                         <= duration('168h')
                   quorumLoss:
@@ -222,7 +232,8 @@ spec:
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: 'after belongs to quorumLoss: Automatic'
+                - message: 'after belongs to quorumLoss: Automatic, such as {quorumLoss:
+                    Automatic, after: 90s}'
                   rule: '!has(self.after) || (has(self.quorumLoss) && self.quorumLoss
                     == ''Automatic'')'
               replacement:
@@ -246,14 +257,14 @@ spec:
                       counts as lost.
                     type: string
                     x-kubernetes-validations:
-                    - message: a duration such as 90s or 2m30s, from ten seconds to
-                        a week
+                    - message: must be a duration such as 90s or 2m30s, from ten seconds
+                        to a week
                       rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self)
                         >= duration('10s') && duration(self) <= duration('168h')
                 type: object
                 x-kubernetes-validations:
                 - message: 'silentFor is needed with policy: AfterSilence, and only
-                    there'
+                    there, such as {policy: AfterSilence, silentFor: 10m}'
                   rule: has(self.silentFor) == (has(self.policy) && self.policy ==
                     'AfterSilence')
               settings:
@@ -286,12 +297,14 @@ spec:
                       The agents refuse a flag that this version does not know.
                     items:
                       maxLength: 256
-                      pattern: ^--[a-z0-9-]+=\S+$
                       type: string
                       x-kubernetes-validations:
-                      - message: only flags that tune one member may be set; what
-                          takes part in apply, names the member or moves its data
-                          may not, and heartbeatMillis, electionMillis, quota and
+                      - message: must be a flag with its value and no blank, such
+                          as --log-level=debug
+                        rule: self.matches(r'^--[a-z0-9-]+=\S+$')
+                      - message: only flags that tune one member may be set, such
+                          as --log-level=debug; kubectl explain etcdcluster.spec.settings.extraArgs
+                          lists them, and heartbeatMillis, electionMillis, quota and
                           snapshotCount are fields of their own
                         rule: self.split('=')[0] in ['--auto-compaction-mode', '--auto-compaction-retention',
                           '--backend-batch-interval', '--backend-batch-limit', '--backend-bbolt-freelist-type',
@@ -309,7 +322,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
-                    - message: each flag once
+                    - message: must have each flag once, such as one --log-level
                       rule: self.all(x, self.exists_one(y, y.split('=')[0] == x.split('=')[0]))
                   heartbeatMillis:
                     description: HeartbeatMillis is the interval of the leader's heartbeats,
@@ -319,18 +332,14 @@ spec:
                     minimum: 10
                     type: integer
                   quota:
-                    anyOf:
-                    - type: integer
-                    - type: string
                     description: Quota is the size of the database at which etcd accepts
                       no more writes.
-                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
-                    - message: between 64Mi and 32Gi
-                      rule: quantity(string(self)).compareTo(quantity('64Mi')) >=
-                        0 && quantity(string(self)).compareTo(quantity('32Gi')) <=
-                        0
+                    - message: must be a size between 64Mi and 32Gi, such as 8Gi
+                      rule: isQuantity(string(self)) && quantity(string(self)).compareTo(quantity('64Mi'))
+                        >= 0 && quantity(string(self)).compareTo(quantity('32Gi'))
+                        <= 0
                   snapshotCount:
                     description: SnapshotCount is the number of log entries after
                       which etcd compacts raft's log.
@@ -341,13 +350,15 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: electionMillis must be at least five times heartbeatMillis,
-                    or etcd does not start
+                    such as 1000 and 100, or etcd does not start
                   rule: '!has(self.electionMillis) || !has(self.heartbeatMillis) ||
                     self.electionMillis >= 5 * self.heartbeatMillis'
               size:
                 description: |-
-                  Size is how many control-plane nodes have a member. Nodes that have one keep it.
-                  Further nodes are chosen by age, the oldest first.
+                  Size is how many nodes have a member. Nodes that have one keep it. Further ones are
+                  chosen among those whose agent answers and is fit, the oldest first. Without a size, the
+                  members grow to the largest odd number that the nodes allow, up to seven, and never
+                  become fewer by themselves.
                 enum:
                 - 1
                 - 3
@@ -359,25 +370,31 @@ spec:
                 description: |-
                   Version of etcd for all members. It is changed one member at a time. If it is not
                   set, the members keep the version that they run.
-                pattern: ^3\.(5|6|7)\.(0|[1-9][0-9]{0,2})$
+                maxLength: 64
                 type: string
                 x-kubernetes-validations:
-                - message: 'of etcd 3.5, 3.5.26 or later: earlier ones can bring removed
-                    members back when they are upgraded'
-                  rule: '!self.startsWith(''3.5.'') || int(self.split(''.'')[2]) >=
-                    26'
+                - message: must be a version of etcd 3.5, 3.6 or 3.7 with three numbers
+                    and no v, such as 3.6.16
+                  rule: self.matches(r'^3\.(5|6|7)\.(0|[1-9][0-9]{0,2})$')
+                - message: a version of etcd 3.5 must be 3.5.26 or later, such as
+                    3.5.35, because earlier ones can bring removed members back when
+                    they are upgraded
+                  rule: '!self.matches(''^3[.]5[.][0-9]{1,3}$'') || int(self.split(''.'')[2])
+                    >= 26'
             type: object
             x-kubernetes-validations:
-            - message: 'name size or nodeSelector, not both: a selector takes every
-                node that it matches'
-              rule: '!(has(self.size) && has(self.nodeSelector))'
-            - message: 'one minor version at a time: etcd''s members of two neighbouring
-                minors can form one cluster, others cannot'
-              rule: '!has(self.version) || !has(oldSelf.version) || (int(self.version.split(''.'')[1])
-                - int(oldSelf.version.split(''.'')[1])) in [-1, 0, 1]'
-            - message: 'image needs version: it says which etcd the image has'
+            - message: version must change by one minor version at a time, such as
+                from 3.5.35 to 3.6.16, because only members of neighbouring minors
+                can form a cluster
+              rule: '!has(self.version) || !has(oldSelf.version) || !self.version.matches(''^3[.][0-9][.]'')
+                || (int(self.version.split(''.'')[1]) - int(oldSelf.version.split(''.'')[1]))
+                in [-1, 0, 1]'
+            - message: image needs version, such as 3.6.16, which says what etcd the
+                image has
               rule: '!has(self.image) || has(self.version)'
           status:
+            default:
+              observedGeneration: -1
             description: EtcdClusterStatus is what the agents last reported to the
               operator.
             properties:
@@ -416,7 +433,68 @@ spec:
                 description: ClusterID is etcd's cluster ID, in hexadecimal.
                 type: string
               conditions:
-                description: Conditions are explained in docs/reference/operator.md.
+                description: |-
+                  Conditions are for programs: kubectl wait --for=condition=Ready etcdcluster/etcd
+
+                  The types are:
+                    - Ready: The cluster is what the object asks for, every voter serves,
+                      and nothing is degraded.
+                    - Reconciling: The object is not ready, and may become so by itself.
+                    - Stalled: The object is not ready, and stays so until a person acts.
+                    - NodesUsable: Every member has a Node that fits it, and every spare
+                      could get a member.
+                    - Undersized: There are fewer members than the nodes allow, or an even
+                      number. A `size` of 3 or more that is reached never counts.
+                    - Pivoted: The seed is gone, and managed members hold the data.
+                    - Available: A majority of the voters serves, so etcd takes writes.
+                    - QuorumHealthy: Every voter serves.
+                    - Progressing: A change is under way, or waits for something that
+                      passes by itself.
+                    - Degraded: Something needs a person, or a voter does not serve.
+                    - SpecFromThePast: The object came back with restored data, and the
+                      agents have a later spec.
+                    - SlowDisk: A member's disk is slow.
+                    - BackupCurrent: What is written is in the archive a moment later.
+                    - BackupVerified: A restore has lately proved the archive.
+
+                  A reason can be the name of a step or of a refusal, and then the message explains it.
+                  The other reasons are:
+                    - Accepted: The object came back with restored data, and was edited or
+                      confirmed since.
+                    - NotFromThePast: The object did not come back with restored data.
+                    - NoAgents: No agent answers.
+                    - RunFailed: A step keeps failing, or the last run ended with an error.
+                      The operator goes on trying.
+                    - OddNodes: A node is passed over, or a member has no Node that fits
+                      it.
+                    - FewerMembers: With more members, more of them could fail.
+                    - WritesRefused: The Kubernetes API refuses a write of the operator,
+                      which goes on with its work.
+                    - ReadsRefused: The operator may not read the Kubernetes API, or does
+                      not trust its certificate.
+                    - OtherRelease: An operator of another release holds the Lease and does
+                      the work, by its own rules.
+                    - AllMembersLost: Every agent answers, and no member's data is left in
+                      its place. Nothing is restored by itself.
+                    - Deleted: The EtcdCluster was deleted. No etcd stops.
+                    - AsExpected: Nothing is wrong.
+                    - QuorumHeld: A majority of the voters serves.
+                    - AllVotersServe: Every voter serves.
+                    - VotersMissing: A voter does not serve.
+                    - SlowFsync: One of 100 writes to a member's log took more than 0.5
+                      seconds to reach its disk over the last minute.
+                    - Shipped: What is written is in the archive a moment later.
+                    - Behind: The archive is a minute behind or more.
+                    - NobodyShips: No node uploads to the archive.
+                    - Incomplete: The data is in the archive, and some of the keys and
+                      files that belong beside it could not be read.
+                    - NothingSeenYet: The upload has just begun, and nothing of it was seen
+                      in the archive yet.
+                    - TwoWriters: Another machine writes to the archive as this cluster.
+                    - Proved: A restore from the archive had the same data as the live
+                      cluster.
+                    - NotProved: The last restore that was to prove the archive failed, or
+                      two were missed.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -557,13 +635,28 @@ spec:
                   it.
                 type: string
               observedGeneration:
-                description: ObservedGeneration is the generation of the spec that
-                  this status describes.
+                description: |-
+                  ObservedGeneration is the generation of the spec that this status describes. It is -1 until an
+                  operator has looked, so that nobody takes a new object for a finished one.
                 format: int64
                 type: integer
               phase:
-                description: Phase is the state of the cluster in one word, for people.
-                  Programs read the conditions.
+                description: |-
+                  Phase is the state of the cluster in one word, for people. Programs read the conditions.
+
+                  The phases are:
+                    - Unknown: No agent answers, or none knows the member list.
+                    - Seed: The seed is still a member.
+                    - Pivoting: The data is being moved from the seed to members.
+                    - Scaling: Members are being added, replaced or removed.
+                    - Rolling: Members are being restarted one by one, with another version
+                      or other settings.
+                    - Running: All wanted members serve.
+                    - Degraded: A majority of the voters serves, and something is wrong.
+                    - NoQuorum: No leader is seen, so etcd takes no writes.
+                    - Paused: The EtcdCluster is paused. The message says what would be
+                      done.
+                    - Refused: What the EtcdCluster asks for cannot be done.
                 type: string
               ready:
                 description: Ready is the number of voters that serve clients and
@@ -589,4 +682,7 @@ spec:
     served: true
     storage: true
     subresources:
+      scale:
+        specReplicasPath: .spec.size
+        statusReplicasPath: .status.ready
       status: {}

@@ -1,5 +1,6 @@
 # What the operator may do: read Nodes; in kube-system read EtcdClusters and
 # EtcdSnapshots and write their status, hold one Lease, read and renew one Secret, write Events.
+# In other namespaces it only tells such objects that they are in the wrong place.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -14,6 +15,12 @@ rules:
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, watch]
+- apiGroups: [etcd.selfhost.dev]
+  resources: [etcdclusters, etcdsnapshots]
+  verbs: [list]
+- apiGroups: [etcd.selfhost.dev]
+  resources: [etcdclusters/status, etcdsnapshots/status]
+  verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

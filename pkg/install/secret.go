@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
 // soonOver is how little life a certificate may have left before another is made.
@@ -76,7 +77,7 @@ func (i *Installer) haveSecret(ctx context.Context) (ok bool, why string, err er
 }
 
 func (i *Installer) newSecret(ctx context.Context) (*unstructured.Unstructured, error) {
-	key, csr, err := pki.NewDriverRequest("operator")
+	key, csr, err := pki.NewDriverRequest(wire.OperatorName)
 	if err != nil {
 		return nil, err
 	}

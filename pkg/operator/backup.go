@@ -111,7 +111,13 @@ func (t *turn) backupConditions(all *[]metav1.Condition, set func(kind string, s
 	seen, on := t.archived()
 	switch {
 	case !on && (t.view == nil || t.view.Spec == nil):
-		return // as it was last known
+		reason, message, _ := t.unseen()
+		for _, kind := range []string{v1alpha1.ConditionBackupCurrent, v1alpha1.ConditionBackupVerified} {
+			if meta.FindStatusCondition(*all, kind) != nil {
+				set(kind, metav1.ConditionUnknown, orElse(reason, ReasonNoAgents), message)
+			}
+		}
+		return
 	case !on:
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionBackupCurrent)
 		meta.RemoveStatusCondition(all, v1alpha1.ConditionBackupVerified)

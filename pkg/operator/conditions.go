@@ -20,10 +20,14 @@ func (t *turn) conditions() []metav1.Condition {
 		meta.SetStatusCondition(&out, metav1.Condition{Type: kind, Status: status, Reason: reason,
 			Message: clip(message), ObservedGeneration: t.object.Generation})
 	}
+	set(t.ready())
+	t.kstatus(set)
 	set(t.available())
 	set(t.quorumHealthy())
 	set(t.progressing())
 	set(t.degraded())
+	set(t.nodesUsable())
+	set(t.undersized())
 	set(t.pivoted())
 	set(t.slowDisk())
 	t.backupConditions(&out, set)
@@ -40,15 +44,6 @@ func (t *turn) conditions() []metav1.Condition {
 			"the object did not come back with restored data")
 	}
 	return out
-}
-
-// clip keeps messages within what the API takes (32 KiB) and people read.
-func clip(s string) string {
-	const most = 1000
-	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + " …"
-	}
-	return s
 }
 
 // unseen is what a condition says while the cluster itself was not seen.
@@ -203,6 +198,8 @@ func (t *turn) degraded() (kind string, st metav1.ConditionStatus, reason, messa
 		return kind, metav1.ConditionTrue, t.dec.Refusals[0].Name, allRefusals(t.dec)
 	case !t.view.State.ListKnown:
 		return kind, metav1.ConditionTrue, "NoLeader", "no member answers as leader"
+	case t.stuck != "":
+		return kind, metav1.ConditionTrue, ReasonRunFailed, t.stuck
 	}
 	if t.broken != "" {
 		return kind, metav1.ConditionTrue, driver.PeerUnreachable, t.broken
@@ -216,6 +213,9 @@ func (t *turn) degraded() (kind string, st metav1.ConditionStatus, reason, messa
 	}
 	if t.failed != "" && !t.working && !t.done() {
 		return kind, metav1.ConditionTrue, ReasonRunFailed, t.failed
+	}
+	if h := t.hindered; h != nil {
+		return kind, metav1.ConditionTrue, h.Reason, h.Text
 	}
 	return kind, metav1.ConditionFalse, ReasonAsExpected, "every voter serves and nothing is refused"
 }

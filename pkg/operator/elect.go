@@ -27,12 +27,12 @@ func (o *Operator) elect(ctx context.Context) (ended func(), err error) {
 	}
 	lock, err := resourcelock.New(resourcelock.LeasesResourceLock, o.cfg.Namespace, DefaultLease, kube.CoreV1(),
 		kube.CoordinationV1(),
-		resourcelock.ResourceLockConfig{Identity: o.cfg.Name})
+		resourcelock.ResourceLockConfig{Identity: o.holderName()})
 	if err != nil {
 		return nil, fmt.Errorf("lease: %w", err)
 	}
 	le, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{
-		Lock: lock, Name: DefaultLease, ReleaseOnCancel: true,
+		Lock: &watchedLock{Interface: lock, o: o}, Name: DefaultLease, ReleaseOnCancel: true,
 		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
 		Callbacks: leaderelection.LeaderCallbacks{
 			OnStartedLeading: func(leading context.Context) {
@@ -45,7 +45,7 @@ func (o *Operator) elect(ctx context.Context) (ended func(), err error) {
 			},
 			OnStoppedLeading: func() {},
 			OnNewLeader: func(id string) {
-				o.log.Info("leader", "lease", DefaultLease, "holder", id, "self", id == o.cfg.Name)
+				o.log.Info("leader", "lease", DefaultLease, "holder", id, "self", id == o.holderName())
 			},
 		},
 	})

@@ -1,7 +1,9 @@
 package operator
 
 import (
+	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,22 +16,26 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
 )
 
-const maxNote = 1000 // the API takes 1024 bytes
+// warnAfter is how long something about the nodes must hold before it is a Warning. Each node that joins is odd
+// for a moment.
+const warnAfter = 10 * time.Second
 
 // recorder tells people, by Events on the object, what was done and what was
 // refused. It never blocks a run: the events wait in a queue while the API is
 // away, and equal ones become a series of one.
 type recorder struct{ to events.EventRecorder }
 
-// of a driver: steps that worked, and those that failed.
+// of a driver: each step that has changed a member. The log and the agents' journals have the others.
 func (r recorder) of(c *v1alpha1.EtcdCluster, ev driver.Event) {
-	switch {
-	case ev.Kind == driver.EventDone && ev.Took > 0: // Done itself is no deed
+	if ev.Kind == driver.EventDone && ev.Took > 0 && !prepares(ev.Step.Kind) { // Done itself is no deed
 		r.event(c, ev.Step.Node, corev1.EventTypeNormal, string(ev.Step.Kind), about(ev.Step)+ev.Step.Why)
-	case ev.Kind == driver.EventFailed:
-		r.event(c, ev.Step.Node, corev1.EventTypeWarning, string(ev.Step.Kind),
-			about(ev.Step)+"failed, looking again: "+ev.Err.Error())
 	}
+}
+
+// prepares: the step changes no member.
+func prepares(k pivot.Kind) bool {
+	return slices.Contains([]pivot.Kind{pivot.TakeGrant, pivot.WriteSpec, pivot.ProveHashes, pivot.CheckMembership,
+		pivot.RouteProxies, pivot.WriteTombstone, pivot.FinishTombstone, pivot.WithdrawTombstone}, k)
 }
 
 // about is where a step was, before its reason; the step itself is the Event's own.
@@ -53,19 +59,48 @@ func (r recorder) deleted(name types.NamespacedName, uid types.UID) {
 // event names the node as the related object, so that steps on two nodes are
 // two events, not a series.
 func (r recorder) event(c *v1alpha1.EtcdCluster, node, kind, reason, note string) {
-	if len(note) > maxNote {
-		note = strings.ToValidUTF8(note[:maxNote], "") + " …"
-	}
 	var related runtime.Object
 	if node != "" {
 		related = &corev1.Node{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"},
 			ObjectMeta: metav1.ObjectMeta{Name: node}}
 	}
-	r.to.Eventf(c, related, kind, reason, reason, "%s", note)
+	r.to.Eventf(c, related, kind, reason, reason, "%s", clip(note))
 }
 
-// tell what is refused, when it changes: a refusal that stands is one event.
+// told is what the Events of an object have said.
+type told struct {
+	refusal string
+	since   map[string]time.Time // by reason, of what holds now; zero once it was told
+}
+
+// tell makes one Warning of each thing that needs a person, however long it stands.
 func (o *Operator) tell(e *engine, t *turn) {
+	o.tellRefusal(e, t)
+	holds := map[string]string{}
+	if _, is, reason, message := t.undersized(); is == metav1.ConditionTrue {
+		holds[reason] = message
+	}
+	if short := t.choice.short; short != nil && t.refusal == nil {
+		holds[short.Name] = short.String()
+	} else if _, is, reason, message := t.nodesUsable(); is == metav1.ConditionFalse {
+		holds[reason] = message
+	}
+	now, since := o.cfg.Now(), map[string]time.Time{}
+	for reason, note := range holds {
+		began, known := e.told.since[reason]
+		switch {
+		case !known:
+			began = now
+		case !began.IsZero() && now.Sub(began) >= warnAfter:
+			began = time.Time{}
+			o.events.event(t.object, "", corev1.EventTypeWarning, reason, note)
+		}
+		since[reason] = began
+	}
+	e.told.since = since
+}
+
+func (o *Operator) tellRefusal(e *engine, t *turn) {
 	name, node, note := "", "", ""
 	switch {
 	case t.refusal != nil:
@@ -73,9 +108,11 @@ func (o *Operator) tell(e *engine, t *turn) {
 	case t.blocked() && !t.working:
 		r := t.dec.Refusals[0]
 		name, node, note = r.Name, r.Node, allRefusals(t.dec)
+	case t.stuck != "":
+		name, note = ReasonRunFailed, t.stuck
 	}
-	if told := name + " " + node; told != e.told {
-		e.told = told
+	if told := name + " " + node; told != e.told.refusal {
+		e.told.refusal = told
 		if name != "" {
 			o.log.Warn("refused", "etcdcluster", e.name.String(), "reason", name, "what", note)
 			o.events.event(t.object, node, corev1.EventTypeWarning, name, note)

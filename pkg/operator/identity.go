@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -14,7 +15,7 @@ import (
 
 // identity reads the driver certificate anew: from the folder, or from the
 // Secret. One that is not a driver's, or not of the CA beside it, is an error
-// that names it.
+// that names it. So is one that has expired, which is returned all the same.
 func (o *Operator) identity(ctx context.Context) (identity, error) {
 	ca, cert, key, from, err := o.pems(ctx)
 	if err != nil {
@@ -24,11 +25,12 @@ func (o *Operator) identity(ctx context.Context) (identity, error) {
 	if err != nil {
 		return identity{}, fmt.Errorf("%s: %w", from, err)
 	}
+	id := identity{tls: conf, leaf: leaf, mark: fmt.Sprintf("%s %x", from, leaf.SerialNumber)}
 	if now := o.cfg.Now(); now.After(leaf.NotAfter) {
-		return identity{}, fmt.Errorf("%s: the driver certificate expired at %s", from,
+		return id, fmt.Errorf("%s: the driver certificate expired at %s", from,
 			leaf.NotAfter.UTC().Format("2006-01-02T15:04:05Z"))
 	}
-	return identity{tls: conf, leaf: leaf, mark: fmt.Sprintf("%s %x", from, leaf.SerialNumber)}, nil
+	return id, nil
 }
 
 func (o *Operator) pems(ctx context.Context) (ca, cert, key []byte, from string, err error) {
@@ -49,5 +51,26 @@ func (o *Operator) pems(ctx context.Context) (ca, cert, key []byte, from string,
 	if err := o.api.Get(ctx, types.NamespacedName{Namespace: o.cfg.Namespace, Name: o.cfg.Secret}, &s); err != nil {
 		return nil, nil, nil, from, fmt.Errorf("%s: %w", from, err)
 	}
+	if u := o.unsaved.Load(); u != nil && bytes.Equal(u.replaces, s.Data["tls.crt"]) {
+		return s.Data["ca.crt"], u.cert, u.key, from, nil
+	}
 	return s.Data["ca.crt"], s.Data["tls.crt"], s.Data["tls.key"], from, nil
+}
+
+// unsaved is a renewed certificate that the API did not let into the Secret. It is used while the Secret has the
+// one that it replaces, so that a webhook does not end the operator within a day.
+type unsaved struct{ replaces, cert, key []byte }
+
+// save puts a renewed certificate into the Secret, as it was read.
+func (o *Operator) save(ctx context.Context, s *corev1.Secret, cert, key []byte) error {
+	o.unsaved.Store(&unsaved{s.Data["tls.crt"], cert, key})
+	s.Data["tls.crt"], s.Data["tls.key"] = cert, key
+	err := o.api.Update(ctx, s)
+	if err == nil {
+		o.unsaved.Store(nil)
+	} else {
+		err = fmt.Errorf("the operator's new certificate is only in its memory: %w", err)
+	}
+	o.hindrances.note(writingSecret, ReasonWritesRefused, err, o.cfg.Now())
+	return err
 }

@@ -77,7 +77,7 @@ func TestChoose(t *testing.T) {
 		var stored []wire.NodeRef
 		for _, n := range c.stored {
 			name, address, _ := strings.Cut(n, "@")
-			stored = append(stored, wire.NodeRef{Name: name, Address: address})
+			stored = append(stored, wire.NodeRef{Name: name, Address: address, UID: "seen"})
 		}
 		k := known{exists: func(name string) pivot.Tri {
 			if slices.ContainsFunc(c.nodes, func(n corev1.Node) bool { return n.Name == name }) {

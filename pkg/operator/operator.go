@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -24,7 +23,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -32,6 +30,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/internal/direct"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
 // Defaults of Config.
@@ -83,6 +82,10 @@ type Operator struct {
 	events recorder
 	key    string // this process as a driver; its grants end with it
 
+	hindrances hindrances
+	audience   atomic.Pointer[audience]
+	unsaved    atomic.Pointer[unsaved]
+
 	leads    atomic.Bool   // this process holds the Lease, or needs none
 	holder   func() string // of the Lease, as last seen; nil: there is none
 	readAPI  atomic.Bool   // the API has answered once
@@ -103,6 +106,9 @@ func (c *Config) setDefaults() error {
 	}
 	if c.Secret == "" {
 		c.Secret = DefaultSecret
+	}
+	if c.AgentPort == 0 {
+		c.AgentPort = wire.DefaultPorts.Agent
 	}
 	if c.LookEvery <= 0 {
 		c.LookEvery = DefaultLookEvery
@@ -150,7 +156,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err := o.watch(mgr); err != nil {
 		return err
 	}
-	if err := o.checks(mgr); err != nil {
+	if err := o.serveHealth(mgr); err != nil {
 		return err
 	}
 	o.leads.Store(!cfg.LeaderElect)
@@ -160,6 +166,7 @@ func Run(ctx context.Context, cfg Config) error {
 			return err
 		}
 	}
+	go o.announce(ctx)
 	err = mgr.Start(ctx)
 	o.stopAll("the operator ends")
 	ended()
@@ -171,8 +178,7 @@ func managerOptions(cfg Config, scheme *runtime.Scheme) ctrl.Options {
 		Scheme:  scheme,
 		Metrics: server.Options{BindAddress: cfg.MetricsAddress},
 		// Losing a manager's own election ends the process; see elect.
-		LeaderElection:         false,
-		HealthProbeBindAddress: cfg.HealthAddress,
+		LeaderElection: false,
 		// An API without our CRD, or away, is waited for; the default gives up.
 		Controller: config.Controller{CacheSyncTimeout: 10 * 365 * 24 * time.Hour},
 		Cache: cache.Options{DefaultTransform: cache.TransformStripManagedFields(),
@@ -202,29 +208,6 @@ func (o *Operator) watch(mgr ctrl.Manager) error {
 		Complete(reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
 			return reconcile.Result{RequeueAfter: o.turnAll(ctx)}, nil
 		}))
-}
-
-// yields: another process was seen holding the Lease.
-func (o *Operator) yields() bool {
-	if o.holder == nil || o.leads.Load() {
-		return false
-	}
-	h := o.holder()
-	return h != "" && h != o.cfg.Name
-}
-
-// checks: alive is a process that answers; ready is one that has read the API
-// once. An API that goes away later makes neither fail: a restart mends nothing.
-func (o *Operator) checks(mgr ctrl.Manager) error {
-	if err := mgr.AddHealthzCheck("ping", healthz.Ping); err != nil {
-		return err
-	}
-	return mgr.AddReadyzCheck("api", func(*http.Request) error {
-		if o.readAPI.Load() || o.yields() {
-			return nil
-		}
-		return errors.New("the API has not answered yet")
-	})
 }
 
 // identity of the driver as of now, and what tells one from the next.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agentclient"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
 // Times of renewal: at half of a day, and at once where somebody put a
@@ -30,7 +31,8 @@ func (o *Operator) due(id identity) bool {
 	if o.cfg.CertDir != "" || id.leaf == nil || now.Before(o.renewNot) {
 		return false
 	}
-	return id.leaf.NotAfter.Sub(now) < renewBefore || id.leaf.NotAfter.Sub(id.leaf.NotBefore) > longLife
+	return id.leaf.NotAfter.Sub(now) < renewBefore || id.leaf.NotAfter.Sub(id.leaf.NotBefore) > longLife ||
+		o.unsaved.Load() != nil
 }
 
 // renew has an agent sign a key made here and replaces the Secret's certificate,
@@ -67,7 +69,7 @@ func afterFailure(err error, left time.Duration) (again time.Duration, warn bool
 func (o *Operator) renewOnce(ctx context.Context, w *world) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*apiTimeout)
 	defer cancel()
-	key, csr, err := pki.NewDriverRequest("operator")
+	key, csr, err := pki.NewDriverRequest(wire.OperatorName)
 	if err != nil {
 		return err
 	}
@@ -82,8 +84,7 @@ func (o *Operator) renewOnce(ctx context.Context, w *world) error {
 	if _, _, err := pki.DriverConfigPEM(s.Data["ca.crt"], cert, key); err != nil {
 		return fmt.Errorf("what the agent signed cannot be used: %w", err)
 	}
-	s.Data["tls.crt"], s.Data["tls.key"] = cert, key
-	return o.api.Update(ctx, &s) // of the version that was read
+	return o.save(ctx, &s, cert, key)
 }
 
 // signed asks the agents of every object one after the other; not every node

@@ -41,13 +41,14 @@ type engine struct {
 
 	run       *run
 	failed    string
+	failing   failing
 	failures  int
 	notBefore time.Time
 	// generation last seen here without a run, and since when
 	generation int64
 	edited     time.Time
-	told       string // refusal last told as an event
-	lost       bool   // it was told that every member is lost
+	told       told
+	lost       bool // it was told that every member is lost
 	wrote      time.Time
 }
 
@@ -161,6 +162,7 @@ func (o *Operator) start(e *engine, c *v1alpha1.EtcdCluster, id identity, want w
 		}
 		r.mu.Unlock()
 		count(e.name, ev)
+		e.failing.note(ev)
 		o.events.of(object, ev)
 	}
 	d := driver.New(cfg)

@@ -29,6 +29,10 @@ type turn struct {
 	refusal *Refusal
 	// failed is how the last run ended, where it did not end well; empty else.
 	failed string
+	// stuck is a step that fails again and again, in words.
+	stuck string
+	// hindered: the API refuses a write of the operator.
+	hindered *wire.Hindrance
 	// working: a run is under way.
 	working bool
 }
@@ -61,7 +65,7 @@ func (t *turn) status() v1alpha1.EtcdClusterStatus {
 		s.Epoch, s.ClusterID = t.object.Status.Epoch, t.object.Status.ClusterID
 		s.Members, s.Version, s.Ready, s.Leader, s.DBSize = nil, "", 0, "", ""
 	}
-	s.Phase, s.Message, s.Backup = t.phase(), t.message(), t.backupStatus()
+	s.Phase, s.Message, s.Backup = t.phase(), clip(t.message()), t.backupStatus()
 	s.Conditions = t.conditions()
 	return s
 }
@@ -190,7 +194,7 @@ func (t *turn) phase() v1alpha1.Phase {
 		return v1alpha1.PhasePaused
 	case quorumOf(v) != pivot.QuorumHeld && !v.State.ListKnown:
 		return v1alpha1.PhaseNoQuorum
-	case t.blocked():
+	case t.blocked(), t.stuck != "":
 		return v1alpha1.PhaseDegraded
 	case t.done() && v.State.Want.Target == pivot.TargetSeed:
 		return v1alpha1.PhaseSeed
@@ -242,6 +246,8 @@ func (t *turn) message() string {
 		return driver.AllMembersLost + ": " + driver.AllMembersLostText
 	case t.object.Spec.Paused:
 		return "paused; would do: " + t.next()
+	case t.stuck != "":
+		return t.stuck
 	case t.failed != "" && !t.done() && !t.working:
 		return t.failed
 	case t.choice.short != nil && t.done():

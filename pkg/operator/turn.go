@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/pivot"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
@@ -31,7 +32,8 @@ type world struct {
 
 // turnAll is one turn over every object; it returns the pause before the next.
 func (o *Operator) turnAll(ctx context.Context) time.Duration {
-	if !o.leads.Load() {
+	if !o.works() {
+		o.hindrances.clear(readingObjects, havingCertificate, writingSecret, writingStatus)
 		if o.yields() { // not before: with the API away nobody leads, and a run goes on
 			o.stopRuns("another operator leads")
 		} else {
@@ -40,7 +42,9 @@ func (o *Operator) turnAll(ctx context.Context) time.Duration {
 		return whileAway
 	}
 	w, err := o.read(ctx)
+	o.hindrances.note(readingObjects, ReasonReadsRefused, shutOut(err), o.cfg.Now())
 	if err != nil {
+		o.hindrances.clear(writingStatus)
 		if ctx.Err() == nil && o.cfg.Now().Sub(o.awaySay) > time.Minute {
 			o.awaySay = o.cfg.Now()
 			o.log.Warn("the API does not answer; nothing new is begun, what is under way goes on", "error", err)
@@ -53,8 +57,19 @@ func (o *Operator) turnAll(ctx context.Context) time.Duration {
 		o.log.Info("the API answers again")
 	}
 	o.readAPI.Store(true)
+	o.hindrances.note(havingCertificate, ReasonNoCertificate, w.idErr, o.cfg.Now())
 	o.forget(w)
+	pause := o.turnEach(ctx, w)
+	if err := o.answerElsewhere(ctx); err != nil { // the rights of the first release do not reach there
+		o.log.Debug("objects in other namespaces are not answered", "error", err)
+	}
+	return pause
+}
+
+// turnEach is the turn of each object in the operator's namespace.
+func (o *Operator) turnEach(ctx context.Context, w *world) time.Duration {
 	pause := o.cfg.LookEvery
+	var unwritten error
 	var older []claim
 	var turns []*turn
 	for i := range w.clusters {
@@ -72,9 +87,12 @@ func (o *Operator) turnAll(ctx context.Context) time.Duration {
 		if err := o.writeStatus(ctx, e, t); err != nil {
 			o.log.Warn("status not written; the next turn tries again", "etcdcluster", e.name.String(), "error", err)
 			pause = whileWorking
+			unwritten = fmt.Errorf("the status of EtcdCluster %s is out of date: %w", c.Name, err)
 		}
 	}
+	o.hindrances.note(writingStatus, ReasonWritesRefused, unwritten, o.cfg.Now())
 	if w.idErr == nil {
+		o.keepAudience(w.id)
 		if err := o.snapshots(ctx, w, turns); err != nil {
 			o.log.Warn("snapshots that were asked for wait for the next turn", "error", err)
 		}
@@ -88,7 +106,8 @@ func (o *Operator) read(ctx context.Context) (*world, error) {
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
 	var list v1alpha1.EtcdClusterList
-	if err := o.api.List(ctx, &list, client.InNamespace(o.cfg.Namespace)); err != nil {
+	// Without the CRD there are no objects.
+	if err := o.api.List(ctx, &list, client.InNamespace(o.cfg.Namespace)); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("list EtcdClusters: %w", err)
 	}
 	w := &world{nodes: map[string][]corev1.Node{}, exist: map[string]pivot.Tri{},
@@ -177,7 +196,7 @@ func (o *Operator) turn(ctx context.Context, w *world, c *v1alpha1.EtcdCluster, 
 	e := o.engines[c.UID]
 	if e == nil {
 		e = &engine{name: nameOf(c), silent: silence{}, ports: wire.DefaultPorts}
-		e.ports.Agent = cmp.Or(o.cfg.AgentPort, e.ports.Agent)
+		e.ports.Agent = o.cfg.AgentPort
 		o.engines[c.UID] = e
 	}
 	o.finish(e)
@@ -190,8 +209,10 @@ func (o *Operator) turn(ctx context.Context, w *world, c *v1alpha1.EtcdCluster, 
 	t.broken = e.brokenLinks(ctx, t, o.cfg.Now())
 	if t.done() {
 		e.failed, e.failures, e.notBefore = "", 0, time.Time{}
+		e.failing.note(driver.Event{Kind: driver.EventDone, Step: *t.dec.Step})
 	}
-	t.working, t.failed = e.working(), e.failed
+	t.working, t.failed, t.stuck = e.working(), e.failed, e.failing.stuck()
+	t.hindered = cmp.Or(o.hindrances.standing(writingLease), o.hindrances.standing(writingSecret))
 	if t.working { // what it is at, rather than what a look in the middle of it suggests
 		if d, ok := e.run.decision(); ok {
 			t.dec = d

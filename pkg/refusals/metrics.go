@@ -2,11 +2,16 @@ package refusals
 
 var metrics = Group{
 	Title: "Metrics",
-	About: "`etcd_selfhost_steps_total` is the operator's, on port 2383. The others are the agents'.",
+	About: "The first three are the operator's, on port 2383. The others are the agents'.",
 	Entries: []Entry{
 		{"etcd_selfhost_steps_total",
 			"How many steps the operator has done, by `step` and `outcome`. `MoveLeader` counts how often " +
 				"leadership was moved on purpose.", "", ""},
+		{"etcd_selfhost_operator_works", "1 if this operator holds the Lease, or works without it.",
+			"Alert if no operator has 1 for five minutes.", "reference/operator.md"},
+		{"etcd_selfhost_operator_hindered",
+			"1 while something hinders the operator, by `reason`, and by `webhook` if one refuses its writes.",
+			"Alert if there is a series for five minutes.", "reference/operator.md"},
 		{"etcd_selfhost_agent_epoch", "The epoch that the node has adopted. All nodes have the same number.", "", ""},
 		{"etcd_selfhost_ca_key_held",
 			"1 where the node has the CA's key. With several nodes the sum should be 2 or more. There is no " +

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -43,7 +44,8 @@ func table(g Group) string {
 	return b.String()
 }
 
-// TestPages holds docs/reference/refusals.md, and the tables in operator.md, against the declarations.
+// TestPages holds docs/reference/refusals.md, the tables in operator.md and the lists in the CRD
+// against the declarations.
 func TestPages(t *testing.T) {
 	page := intro
 	for _, g := range append(append([]Group{}, Groups...), steps, situations, statusConditions, metrics) {
@@ -61,6 +63,33 @@ func TestPages(t *testing.T) {
 		}
 		return old
 	})
+	write(t, "../api/v1alpha1/status.go", func(old string) string {
+		phases := slices.IndexFunc(states.Entries, func(e Entry) bool { return e.Name == "Refused" }) + 1
+		for head, entries := range map[string][]Entry{"The phases are:": states.Entries[:phases],
+			"The types are:": conditions.Entries, "The other reasons are:": states.Entries[phases:]} {
+			list := regexp.MustCompile(head + `\n(\t//   .*\n)*`)
+			if !list.MatchString(old) {
+				t.Errorf("status.go has no place for %q", head)
+			}
+			old = list.ReplaceAllLiteralString(old, head+"\n"+comment(entries))
+		}
+		return old
+	})
+}
+
+// comment is a list in the text of a field, which `kubectl explain` shows.
+func comment(entries []Entry) (out string) {
+	for _, e := range entries {
+		line := "\t//   - " + e.Name + ":"
+		for _, word := range strings.Fields(e.Meaning) {
+			if len(line)+len(word) > 76 {
+				out, line = out+line+"\n", "\t//    "
+			}
+			line += " " + word
+		}
+		out += line + "\n"
+	}
+	return out
 }
 
 func write(t *testing.T, path string, change func(old string) string) {

@@ -124,11 +124,10 @@ func refusedByTheCRD(t *testing.T, k *rig.Kube) {
 	t.Helper()
 	ctx := rig.Context(t, time.Minute)
 	for spec, want := range map[string]string{
-		`{"size":2}`:                          "Unsupported value",
-		`{"size":3,"nodeSelector":{"a":"b"}}`: "name size or nodeSelector, not both",
-		`{"version":"3.5.16"}`:                "3.5.26 or later",
-		`{"version":"4.0.0"}`:                 "should match",
-		`{"image":"etcd:3.6.16"}`:             "image needs version",
+		`{"size":2}`:              "Unsupported value",
+		`{"version":"3.5.16"}`:    "3.5.26 or later",
+		`{"version":"4.0.0"}`:     "such as 3.6.16",
+		`{"image":"etcd:3.6.16"}`: "image needs version",
 		`{"settings":{"heartbeatMillis":500,"electionMillis":1000}}`:         "five times",
 		`{"settings":{"quota":"1Ki"}}`:                                       "between 64Mi and 32Gi",
 		`{"recovery":{"after":"1m"}}`:                                        "belongs to quorumLoss",

@@ -10,25 +10,25 @@ type Backup struct {
 	// is uploaded.
 	//
 	// +kubebuilder:validation:MaxLength=1024
-	// +kubebuilder:validation:Pattern=`^(s3://[^@\s]+|file:///[^\s]+)?$`
+	// +kubebuilder:validation:XValidation:rule=`self.matches(r'^(s3://[^@\s]+|file:///[^\s]+)?$')`,message="must be a URL without a blank or a password, such as s3://bucket/prefix or file:///mnt/backup"
 	// +optional
 	URL string `json:"url,omitempty"`
 
 	// ShipEvery is how often the log is uploaded. The default is every second.
 	//
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('100ms') && duration(self) <= duration('1h')",message="a duration such as 1s, from 100ms to 1h"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('100ms') && duration(self) <= duration('1h')",message="must be a duration such as 1s, from 100ms to 1h"
 	// +optional
 	ShipEvery *metav1.Duration `json:"shipEvery,omitempty"`
 
 	// FullEvery is how often a full snapshot is taken. The default is every day.
 	//
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('1m') && duration(self) <= duration('8760h')",message="a duration such as 6h, from one minute to a year"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('1m') && duration(self) <= duration('8760h')",message="must be a duration such as 6h, from one minute to a year"
 	// +optional
 	FullEvery *metav1.Duration `json:"fullEvery,omitempty"`
 
 	// VerifyEvery is how often the archive is tested by restoring it. The default is every day.
 	//
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('1m') && duration(self) <= duration('8760h')",message="a duration such as 24h, from one minute to a year"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('1m') && duration(self) <= duration('8760h')",message="must be a duration such as 24h, from one minute to a year"
 	// +optional
 	VerifyEvery *metav1.Duration `json:"verifyEvery,omitempty"`
 
@@ -47,7 +47,7 @@ type Backup struct {
 type Retention struct {
 	// Window is how far back every moment can be restored.
 	//
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) <= duration('87600h')",message="a duration such as 168h, ten years at most"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) <= duration('87600h')",message="must be a duration such as 168h, ten years at most"
 	// +optional
 	Window *metav1.Duration `json:"window,omitempty"`
 
@@ -80,7 +80,7 @@ type Encryption struct {
 	//
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:MaxLength=2048
-	// +kubebuilder:validation:items:Pattern=`^age1[0-9a-z]+$`
+	// +kubebuilder:validation:items:XValidation:rule=`self.matches(r'^age1[0-9a-z]+$')`,message="must be a public key that begins with age1, such as age-keygen -y prints"
 	// +listType=atomic
 	// +optional
 	Recipients []string `json:"recipients,omitempty"`

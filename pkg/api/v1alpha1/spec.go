@@ -11,6 +11,7 @@ import (
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
+// +kubebuilder:subresource:scale:specpath=.spec.size,statuspath=.status.ready
 // +kubebuilder:resource:scope=Namespaced,shortName=etcd;ec,categories=control-plane
 // +kubebuilder:printcolumn:name="Size",type=integer,JSONPath=`.status.size`,description="Wanted number of members"
 // +kubebuilder:printcolumn:name="Ready",type=integer,JSONPath=`.status.ready`,description="Voters that serve clients"
@@ -27,6 +28,7 @@ type EtcdCluster struct {
 	// +kubebuilder:default={}
 	// +optional
 	Spec EtcdClusterSpec `json:"spec,omitempty"`
+	// +kubebuilder:default={"observedGeneration":-1}
 	// +optional
 	Status EtcdClusterStatus `json:"status,omitempty"`
 }
@@ -43,34 +45,35 @@ type EtcdClusterList struct {
 // EtcdClusterSpec is what you want. If one part of it cannot be done, the operator
 // follows none of it, and the last good spec stays in force.
 //
-// +kubebuilder:validation:XValidation:rule="!(has(self.size) && has(self.nodeSelector))",message="name size or nodeSelector, not both: a selector takes every node that it matches"
-// +kubebuilder:validation:XValidation:rule="!has(self.version) || !has(oldSelf.version) || (int(self.version.split('.')[1]) - int(oldSelf.version.split('.')[1])) in [-1, 0, 1]",message="one minor version at a time: etcd's members of two neighbouring minors can form one cluster, others cannot"
-// +kubebuilder:validation:XValidation:rule="!has(self.image) || has(self.version)",message="image needs version: it says which etcd the image has"
+// +kubebuilder:validation:XValidation:rule="!has(self.version) || !has(oldSelf.version) || !self.version.matches('^3[.][0-9][.]') || (int(self.version.split('.')[1]) - int(oldSelf.version.split('.')[1])) in [-1, 0, 1]",message="version must change by one minor version at a time, such as from 3.5.35 to 3.6.16, because only members of neighbouring minors can form a cluster"
+// +kubebuilder:validation:XValidation:rule="!has(self.image) || has(self.version)",message="image needs version, such as 3.6.16, which says what etcd the image has"
 type EtcdClusterSpec struct {
-	// Size is how many control-plane nodes have a member. Nodes that have one keep it.
-	// Further nodes are chosen by age, the oldest first.
+	// Size is how many nodes have a member. Nodes that have one keep it. Further ones are
+	// chosen among those whose agent answers and is fit, the oldest first. Without a size, the
+	// members grow to the largest odd number that the nodes allow, up to seven, and never
+	// become fewer by themselves.
 	//
 	// +kubebuilder:validation:Enum=1;3;5;7
 	// +optional
 	Size *int32 `json:"size,omitempty"`
 
-	// NodeSelector gives a member to every node with these labels, up to seven. If their
-	// number is even, the last node stays a spare, because an even number of members
-	// tolerates no more failures. If neither size nor nodeSelector is set, the
-	// control-plane label is used.
+	// NodeSelector has the labels of the nodes that may get a member. If it is not set, those
+	// with the control-plane label may. A node that stops matching keeps its member until
+	// another one takes its place.
 	//
 	// +kubebuilder:validation:MinProperties=1
 	// +kubebuilder:validation:MaxProperties=8
-	// +kubebuilder:validation:XValidation:rule=`self.all(k, k.size() <= 317 && k.matches(r'^([-.a-z\d]+/)?[^\W_]([-\w.]*[^\W_])?$'))`,message="keys must be those of labels"
-	// +kubebuilder:validation:XValidation:rule=`self.all(k, self[k].size() <= 63 && self[k].matches(r'^[-\w.]*$'))`,message="values must be those of labels"
+	// +kubebuilder:validation:XValidation:rule=`self.all(k, k.size() <= 317 && k.matches(r'^([-.a-z\d]+/)?[^\W_]([-\w.]*[^\W_])?$'))`,message="keys must be those of labels, such as example.org/etcd"
+	// +kubebuilder:validation:XValidation:rule=`self.all(k, self[k].size() <= 63 && self[k].matches(r'^[-\w.]*$'))`,message="values must be those of labels, such as pool-1"
 	// +optional
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
 
 	// Version of etcd for all members. It is changed one member at a time. If it is not
 	// set, the members keep the version that they run.
 	//
-	// +kubebuilder:validation:Pattern=`^3\.(5|6|7)\.(0|[1-9][0-9]{0,2})$`
-	// +kubebuilder:validation:XValidation:rule="!self.startsWith('3.5.') || int(self.split('.')[2]) >= 26",message="of etcd 3.5, 3.5.26 or later: earlier ones can bring removed members back when they are upgraded"
+	// +kubebuilder:validation:MaxLength=64
+	// +kubebuilder:validation:XValidation:rule=`self.matches(r'^3\.(5|6|7)\.(0|[1-9][0-9]{0,2})$')`,message="must be a version of etcd 3.5, 3.6 or 3.7 with three numbers and no v, such as 3.6.16"
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^3[.]5[.][0-9]{1,3}$') || int(self.split('.')[2]) >= 26",message="a version of etcd 3.5 must be 3.5.26 or later, such as 3.5.35, because earlier ones can bring removed members back when they are upgraded"
 	// +optional
 	Version string `json:"version,omitempty"`
 
@@ -81,7 +84,7 @@ type EtcdClusterSpec struct {
 	// agent, etcd comes from the node's own disk.
 	//
 	// +kubebuilder:validation:MaxLength=512
-	// +kubebuilder:validation:Pattern=`^[a-z0-9][a-z0-9._:/-]*(:[A-Za-z0-9_][A-Za-z0-9._-]*)?(@sha256:[0-9a-f]{64})?$`
+	// +kubebuilder:validation:XValidation:rule=`self.matches(r'^[a-z0-9][a-z0-9._:/-]*(:[A-Za-z0-9_][A-Za-z0-9._-]*)?(@sha256:[0-9a-f]{64})?$')`,message="must be the name of an image, such as example.org/etcd:3.6.16"
 	// +optional
 	Image string `json:"image,omitempty"`
 
@@ -117,7 +120,7 @@ type EtcdClusterSpec struct {
 
 // Settings are etcd's, the same on every member.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.electionMillis) || !has(self.heartbeatMillis) || self.electionMillis >= 5 * self.heartbeatMillis",message="electionMillis must be at least five times heartbeatMillis, or etcd does not start"
+// +kubebuilder:validation:XValidation:rule="!has(self.electionMillis) || !has(self.heartbeatMillis) || self.electionMillis >= 5 * self.heartbeatMillis",message="electionMillis must be at least five times heartbeatMillis, such as 1000 and 100, or etcd does not start"
 type Settings struct {
 	// HeartbeatMillis is the interval of the leader's heartbeats, in milliseconds.
 	//
@@ -136,7 +139,9 @@ type Settings struct {
 
 	// Quota is the size of the database at which etcd accepts no more writes.
 	//
-	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).compareTo(quantity('64Mi')) >= 0 && quantity(string(self)).compareTo(quantity('32Gi')) <= 0",message="between 64Mi and 32Gi"
+	// +kubebuilder:validation:Schemaless
+	// +kubebuilder:validation:XIntOrString
+	// +kubebuilder:validation:XValidation:rule="isQuantity(string(self)) && quantity(string(self)).compareTo(quantity('64Mi')) >= 0 && quantity(string(self)).compareTo(quantity('32Gi')) <= 0",message="must be a size between 64Mi and 32Gi, such as 8Gi"
 	// +optional
 	Quota *resource.Quantity `json:"quota,omitempty"`
 
@@ -163,9 +168,9 @@ type Settings struct {
 	//
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MaxLength=256
-	// +kubebuilder:validation:items:Pattern=`^--[a-z0-9-]+=\S+$`
-	// +kubebuilder:validation:items:XValidation:rule="self.split('=')[0] in ['--auto-compaction-mode', '--auto-compaction-retention', '--backend-batch-interval', '--backend-batch-limit', '--backend-bbolt-freelist-type', '--compact-hash-check-time', '--compaction-batch-limit', '--compaction-sleep-interval', '--corrupt-check-time', '--experimental-compaction-batch-limit', '--experimental-compaction-sleep-interval', '--experimental-corrupt-check-time', '--experimental-initial-corrupt-check', '--experimental-warning-apply-duration', '--experimental-watch-progress-notify-interval', '--grpc-keepalive-interval', '--grpc-keepalive-min-time', '--grpc-keepalive-timeout', '--log-format', '--log-level', '--max-concurrent-streams', '--max-request-bytes', '--max-snapshots', '--max-txn-ops', '--max-wals', '--metrics', '--warning-apply-duration', '--warning-unary-request-duration', '--watch-progress-notify-interval']",message="only flags that tune one member may be set; what takes part in apply, names the member or moves its data may not, and heartbeatMillis, electionMillis, quota and snapshotCount are fields of their own"
-	// +kubebuilder:validation:XValidation:rule="self.all(x, self.exists_one(y, y.split('=')[0] == x.split('=')[0]))",message="each flag once"
+	// +kubebuilder:validation:items:XValidation:rule=`self.matches(r'^--[a-z0-9-]+=\S+$')`,message="must be a flag with its value and no blank, such as --log-level=debug"
+	// +kubebuilder:validation:items:XValidation:rule="self.split('=')[0] in ['--auto-compaction-mode', '--auto-compaction-retention', '--backend-batch-interval', '--backend-batch-limit', '--backend-bbolt-freelist-type', '--compact-hash-check-time', '--compaction-batch-limit', '--compaction-sleep-interval', '--corrupt-check-time', '--experimental-compaction-batch-limit', '--experimental-compaction-sleep-interval', '--experimental-corrupt-check-time', '--experimental-initial-corrupt-check', '--experimental-warning-apply-duration', '--experimental-watch-progress-notify-interval', '--grpc-keepalive-interval', '--grpc-keepalive-min-time', '--grpc-keepalive-timeout', '--log-format', '--log-level', '--max-concurrent-streams', '--max-request-bytes', '--max-snapshots', '--max-txn-ops', '--max-wals', '--metrics', '--warning-apply-duration', '--warning-unary-request-duration', '--watch-progress-notify-interval']",message="only flags that tune one member may be set, such as --log-level=debug; kubectl explain etcdcluster.spec.settings.extraArgs lists them, and heartbeatMillis, electionMillis, quota and snapshotCount are fields of their own"
+	// +kubebuilder:validation:XValidation:rule="self.all(x, self.exists_one(y, y.split('=')[0] == x.split('=')[0]))",message="must have each flag once, such as one --log-level"
 	// +listType=atomic
 	// +optional
 	ExtraArgs []string `json:"extraArgs,omitempty"`
@@ -184,7 +189,7 @@ const (
 
 // Recovery after quorum loss.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.after) || (has(self.quorumLoss) && self.quorumLoss == 'Automatic')",message="after belongs to quorumLoss: Automatic"
+// +kubebuilder:validation:XValidation:rule="!has(self.after) || (has(self.quorumLoss) && self.quorumLoss == 'Automatic')",message="after belongs to quorumLoss: Automatic, such as {quorumLoss: Automatic, after: 90s}"
 type Recovery struct {
 	// QuorumLoss is Manual or Automatic. Manual waits for a person. With Automatic the agents
 	// recover by themselves if every voter's agent proves the loss and no write is known to
@@ -196,7 +201,7 @@ type Recovery struct {
 
 	// After is how long the proof must hold before the agents recover.
 	//
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) <= duration('168h')",message="a duration such as 90s or 2m30s, a week at most"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) <= duration('168h')",message="must be a duration such as 90s or 2m30s, a week at most"
 	// +optional
 	After *metav1.Duration `json:"after,omitempty"`
 }
@@ -214,7 +219,7 @@ const (
 
 // Replacement of members.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.silentFor) == (has(self.policy) && self.policy == 'AfterSilence')",message="silentFor is needed with policy: AfterSilence, and only there"
+// +kubebuilder:validation:XValidation:rule="has(self.silentFor) == (has(self.policy) && self.policy == 'AfterSilence')",message="silentFor is needed with policy: AfterSilence, and only there, such as {policy: AfterSilence, silentFor: 10m}"
 type Replacement struct {
 	// Policy is OnProof or AfterSilence. With OnProof a member is replaced if its Node was
 	// deleted, or its agent proves that the data is lost. Silence is no proof. With
@@ -227,7 +232,7 @@ type Replacement struct {
 
 	// SilentFor is how long a node is silent before it counts as lost.
 	//
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('168h')",message="a duration such as 90s or 2m30s, from ten seconds to a week"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('168h')",message="must be a duration such as 90s or 2m30s, from ten seconds to a week"
 	// +optional
 	SilentFor *metav1.Duration `json:"silentFor,omitempty"`
 }

@@ -22,6 +22,16 @@ const (
 // Types of conditions. Reasons are the names of the planner's steps and refusals
 // (pkg/pivot), and a few of the operator's own.
 const (
+	// ConditionReady: the cluster is what the object asks for, and nothing is degraded.
+	ConditionReady = "Ready"
+	// ConditionReconciling: the object is not ready, and may become so by itself (kstatus).
+	ConditionReconciling = "Reconciling"
+	// ConditionStalled: the object is not ready, and stays so until a person acts (kstatus).
+	ConditionStalled = "Stalled"
+	// ConditionNodesUsable: every member has a Node that fits it, and every spare could get a member.
+	ConditionNodesUsable = "NodesUsable"
+	// ConditionUndersized: there are fewer members than the nodes allow, or an even number.
+	ConditionUndersized = "Undersized"
 	// ConditionAvailable: a majority of the voters serves, so writes go on.
 	ConditionAvailable = "Available"
 	// ConditionQuorumHealthy: every voter serves, so as many may fail as the size tolerates.
@@ -48,12 +58,27 @@ const (
 
 // EtcdClusterStatus is what the agents last reported to the operator.
 type EtcdClusterStatus struct {
-	// ObservedGeneration is the generation of the spec that this status describes.
+	// ObservedGeneration is the generation of the spec that this status describes. It is -1 until an
+	// operator has looked, so that nobody takes a new object for a finished one.
 	//
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// Phase is the state of the cluster in one word, for people. Programs read the conditions.
+	//
+	// The phases are:
+	//   - Unknown: No agent answers, or none knows the member list.
+	//   - Seed: The seed is still a member.
+	//   - Pivoting: The data is being moved from the seed to members.
+	//   - Scaling: Members are being added, replaced or removed.
+	//   - Rolling: Members are being restarted one by one, with another version
+	//     or other settings.
+	//   - Running: All wanted members serve.
+	//   - Degraded: A majority of the voters serves, and something is wrong.
+	//   - NoQuorum: No leader is seen, so etcd takes no writes.
+	//   - Paused: The EtcdCluster is paused. The message says what would be
+	//     done.
+	//   - Refused: What the EtcdCluster asks for cannot be done.
 	//
 	// +optional
 	Phase Phase `json:"phase,omitempty"`
@@ -122,7 +147,67 @@ type EtcdClusterStatus struct {
 	// +optional
 	FromThePast *PastStatus `json:"fromThePast,omitempty"`
 
-	// Conditions are explained in docs/reference/operator.md.
+	// Conditions are for programs: kubectl wait --for=condition=Ready etcdcluster/etcd
+	//
+	// The types are:
+	//   - Ready: The cluster is what the object asks for, every voter serves,
+	//     and nothing is degraded.
+	//   - Reconciling: The object is not ready, and may become so by itself.
+	//   - Stalled: The object is not ready, and stays so until a person acts.
+	//   - NodesUsable: Every member has a Node that fits it, and every spare
+	//     could get a member.
+	//   - Undersized: There are fewer members than the nodes allow, or an even
+	//     number. A `size` of 3 or more that is reached never counts.
+	//   - Pivoted: The seed is gone, and managed members hold the data.
+	//   - Available: A majority of the voters serves, so etcd takes writes.
+	//   - QuorumHealthy: Every voter serves.
+	//   - Progressing: A change is under way, or waits for something that
+	//     passes by itself.
+	//   - Degraded: Something needs a person, or a voter does not serve.
+	//   - SpecFromThePast: The object came back with restored data, and the
+	//     agents have a later spec.
+	//   - SlowDisk: A member's disk is slow.
+	//   - BackupCurrent: What is written is in the archive a moment later.
+	//   - BackupVerified: A restore has lately proved the archive.
+	//
+	// A reason can be the name of a step or of a refusal, and then the message explains it.
+	// The other reasons are:
+	//   - Accepted: The object came back with restored data, and was edited or
+	//     confirmed since.
+	//   - NotFromThePast: The object did not come back with restored data.
+	//   - NoAgents: No agent answers.
+	//   - RunFailed: A step keeps failing, or the last run ended with an error.
+	//     The operator goes on trying.
+	//   - OddNodes: A node is passed over, or a member has no Node that fits
+	//     it.
+	//   - FewerMembers: With more members, more of them could fail.
+	//   - WritesRefused: The Kubernetes API refuses a write of the operator,
+	//     which goes on with its work.
+	//   - ReadsRefused: The operator may not read the Kubernetes API, or does
+	//     not trust its certificate.
+	//   - OtherRelease: An operator of another release holds the Lease and does
+	//     the work, by its own rules.
+	//   - AllMembersLost: Every agent answers, and no member's data is left in
+	//     its place. Nothing is restored by itself.
+	//   - Deleted: The EtcdCluster was deleted. No etcd stops.
+	//   - AsExpected: Nothing is wrong.
+	//   - QuorumHeld: A majority of the voters serves.
+	//   - AllVotersServe: Every voter serves.
+	//   - VotersMissing: A voter does not serve.
+	//   - SlowFsync: One of 100 writes to a member's log took more than 0.5
+	//     seconds to reach its disk over the last minute.
+	//   - Shipped: What is written is in the archive a moment later.
+	//   - Behind: The archive is a minute behind or more.
+	//   - NobodyShips: No node uploads to the archive.
+	//   - Incomplete: The data is in the archive, and some of the keys and
+	//     files that belong beside it could not be read.
+	//   - NothingSeenYet: The upload has just begun, and nothing of it was seen
+	//     in the archive yet.
+	//   - TwoWriters: Another machine writes to the archive as this cluster.
+	//   - Proved: A restore from the archive had the same data as the live
+	//     cluster.
+	//   - NotProved: The last restore that was to prove the archive failed, or
+	//     two were missed.
 	//
 	// +listType=map
 	// +listMapKey=type

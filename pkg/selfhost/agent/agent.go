@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/epochs"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/evidence"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/grants"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/hindrances"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/local"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/loop"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/membership"
@@ -91,6 +92,7 @@ type Agent struct {
 	grants    *grants.Grants
 	members   *membership.Membership
 	nodes     *peers.Peers
+	operator  hindrances.Board
 	reports   *reports.Keeper
 	shipper   *shipping.Shipper
 	slots     *slots.Slots

@@ -33,7 +33,7 @@ func (a *Agent) observe(ctx context.Context) wire.Observation {
 	o := wire.Observation{V: wire.V, Time: a.now().UTC(), Identity: a.id, Version: version.Version,
 		Epoch: epoch, Promise: a.store.Promise(), Problems: a.slots.HeldProblems(), Spec: spec, Tombstones: tombs,
 		Fence: a.grants.Fence(), Slots: make([]wire.SlotStatus, len(state.Slots))}
-	o.Former = a.store.Former()
+	o.Former, o.Operator = a.store.Former(), a.operator.Present()
 	o.Watch, o.Apiserver, o.Backup = a.watch.Said(), a.apiserver.Seen(), a.shipper.Status()
 	for _, l := range a.loops {
 		if r := l.Result(); !r.Time.IsZero() {

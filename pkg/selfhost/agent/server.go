@@ -112,6 +112,7 @@ func (a *Agent) routes() *http.ServeMux {
 	handle(mux, wire.RPCReach, a.nodes.Reach)
 	handle(mux, wire.RPCConfirm, a.local.Confirm)
 	handle(mux, wire.RPCDial, a.nodes.Dial)
+	handle(mux, wire.RPCHindrance, a.operator.Post)
 	handle(mux, wire.RPCStandIn, a.slots.StandIn)
 	handle(mux, wire.RPCSupport, support.Options{Node: a.id, Executable: a.exe, Now: a.now}.Get)
 	raw(mux, wire.RPCMetrics, metric.Handler(a.watch.Metrics, a.shipper.Metrics, func(add metric.Add) {

@@ -40,6 +40,7 @@ func newConditions(r *Status, v *driver.View) []Condition {
 	out = append(out, r.watched()...)
 	out = append(out, shippedCondition(v)...)
 	out = append(out, r.alarmed(v)...)
+	out = append(out, operatorConditions(v)...)
 	for _, n := range v.Nodes {
 		if n.Obs != nil && n.Obs.Disk.TotalBytes > 0 && n.Obs.Disk.FreeBytes*100/n.Obs.Disk.TotalBytes < diskLow {
 			out = append(out, Condition{"DiskHasRoom", "False",

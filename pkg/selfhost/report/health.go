@@ -50,6 +50,7 @@ var faults = []Condition{
 	{Type: "CertificatesValid", Status: "False"},
 	{Type: "LogShipped", Status: "False"},
 	{Type: "BackupVerified", Status: "False"},
+	{Type: "OperatorHindered", Status: "True"},
 	{Type: "SlowDisk", Status: "True"},
 }
 

@@ -49,6 +49,8 @@ type Observation struct {
 	// Apiserver is what the agent did with this node's apiserver after a recovery, nil if that is
 	// not known.
 	Apiserver *Apiserver `json:"apiserver,omitempty"`
+	// Operator is what hinders the operator now, as far as this agent has heard.
+	Operator []Hindrance `json:"operator,omitempty"`
 	// Unfit says why a new member could not run on this node now.
 	Unfit []string `json:"unfit,omitempty"`
 	// SeedUnfit says why a seed could not join on this node now (unpivot).

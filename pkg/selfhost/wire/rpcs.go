@@ -39,6 +39,8 @@ var (
 		"Gives the grant back.")
 	RPCSpec = post[SpecRequest, Reply](PathSpec, Drivers, ActDeadline,
 		"Stores the desired spec of the cluster.")
+	RPCHindrance = post[HindranceRequest, Reply]("/v1/operator/hindrance", Drivers, ReadDeadline,
+		"Notes for some seconds what hinders the operator, so that `bootstrap status` shows it.")
 	RPCTombstone = post[TombstoneRequest, Reply](PathTombstone, Drivers, ActDeadline,
 		"Records that a member is about to be removed, or was.")
 

@@ -51,15 +51,21 @@ func dayOn(t *testing.T, l *rig.Lab, nodes int, size int32) *day {
 func pacedDay(t *testing.T, l *rig.Lab, nodes int, size int32, pace time.Duration) *day {
 	t.Helper()
 	d := &day{Lab: l, t: t, k: l.StartKube(0)}
-	d.kubeconfig = d.k.Install()
 	d.k.AddNodes(0, nodes)
+	d.begin(size, pace)
+	return d
+}
+
+// begin starts the operator and the writers, and waits for size members.
+func (d *day) begin(size int32, pace time.Duration) {
+	d.t.Helper()
+	d.kubeconfig = d.k.Install()
 	d.op = d.k.StartOperator(1, d.kubeconfig)
-	w, err := lab.StartPacedWriters(t.Context(), l.Nodes[0], 4, "/day/", pace)
-	rig.Must(t, err)
+	w, err := lab.StartPacedWriters(d.t.Context(), d.Nodes[0], 4, "/day/", pace)
+	rig.Must(d.t, err)
 	d.w = w
 	d.k.Cluster("etcd", sized(size))
 	d.runs(size)
-	return d
 }
 
 // runs waits for the phase Running with n members, and checks the list.

@@ -83,7 +83,7 @@ func newerAgent(ctx context.Context, d *day) {
 	d.k.Patch("etcd", `{"spec":{"size":5}}`)
 	d.k.Await("etcd", slow, "the newer agent to be named", func(c *v1alpha1.EtcdCluster) bool {
 		cond := meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionDegraded)
-		return says(v1alpha1.ConditionDegraded, "True", "NodeSilent")(c) &&
+		return says(v1alpha1.ConditionDegraded, "True", "NotEnoughNodes")(c) &&
 			strings.Contains(cond.Message, "NewerVersion") && strings.Contains(cond.Message, n.Name)
 	})
 	d.unchanged(ctx, 3*time.Second, was, "an agent is of a newer version")

@@ -29,6 +29,7 @@ func specsRefused(t *testing.T, k *rig.Kube) {
 	rig.Must(t, err)
 	for _, c := range []struct{ spec, want string }{ // want "": taken
 		{`{}`, ""},
+		{`{"size":3,"nodeSelector":{"a":"b"},"settings":{"quota":2147483648}}`, ""},
 		{`{"nodeSelector":{"node-role.kubernetes.io/control-plane":"","pool":"a_1"}}`, ""},
 		{`{"size":7,"version":"3.7.3","image":"registry.example:5000/etcd/etcd:v3.7.3@sha256:` + strings.Repeat("0a",
 			32) + `"}`, ""},
@@ -43,13 +44,17 @@ func specsRefused(t *testing.T, k *rig.Kube) {
 		{`{"nodeSelector":{"a/b/c":"d"}}`, "keys must be those of labels"},
 		{`{"nodeSelector":{"a":"b c"}}`, "values must be those of labels"},
 		{`{"nodeSelector":{"a":"` + strings.Repeat("b", 64) + `"}}`, "values must be those of labels"},
-		{`{"version":"3.8.0"}`, "should match"},
-		{`{"version":"v3.7.3"}`, "should match"},
-		{`{"image":"no image"}`, "should match"},
+		{`{"version":"3.8.0"}`, "such as 3.6.16"},
+		{`{"version":"v3.7.3"}`, "such as 3.6.16"},
+		{`{"version":"3.5.x"}`, "such as 3.6.16"},
+		{`{"settings":{"quota":"2GB"}}`, "such as 8Gi"},
+		{`{"backup":{"url":"/backup"}}`, "such as s3://bucket/prefix"},
+		{`{"backup":{"encryption":{"recipients":["key"]}}}`, "begins with age1"},
+		{`{"image":"no image"}`, "the name of an image, such as"},
 		{`{"settings":{"heartbeatMillis":5}}`, "greater than or equal to 10"},
-		{`{"settings":{"extraArgs":["log-level=debug"]}}`, "should match"},
-		{`{"settings":{"extraArgs":["--log-level=de bug"]}}`, "should match"},
-		{`{"settings":{"extraArgs":["--log-level"]}}`, "should match"},
+		{`{"settings":{"extraArgs":["log-level=debug"]}}`, "such as --log-level=debug"},
+		{`{"settings":{"extraArgs":["--log-level=de bug"]}}`, "such as --log-level=debug"},
+		{`{"settings":{"extraArgs":["--log-level"]}}`, "such as --log-level=debug"},
 		{`{"settings":{"extraArgs":["--max-learners=1"]}}`, "only flags that tune one member"},
 		{`{"settings":{"extraArgs":["--data-dir=/tmp"]}}`, "only flags that tune one member"},
 		{`{"settings":{"extraArgs":["--force-new-cluster=true"]}}`, "only flags that tune one member"},
@@ -67,7 +72,7 @@ func specsRefused(t *testing.T, k *rig.Kube) {
 		err := k.API.Create(ctx, u, client.DryRunAll)
 		switch {
 		case c.want != "":
-			if err == nil || !strings.Contains(err.Error(), c.want) {
+			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "^") {
 				t.Errorf("%s: want a refusal with %q, got %v", c.spec, c.want, err)
 			}
 		case err != nil:
