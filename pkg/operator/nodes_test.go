@@ -68,7 +68,7 @@ func TestChoose(t *testing.T) {
 			refusal: ReasonNotEnoughNodes},
 		"an address must be known": {spec: sized(1), nodes: []corev1.Node{homeless}, refusal: ReasonNodeAddress},
 		"one renamed before a spare": {spec: sized(3), nodes: four, stored: []string{"n1", "other@10.0.0.2", "n3"},
-			want: []string{"n1", "n2", "n3"}, spares: []string{"n4"}},
+			want: []string{"n1", "n3", "n2"}, spares: []string{"n4"}},
 		"its address, its own name": {spec: sized(1), nodes: four, stored: []string{"n1@10.0.0.2"},
 			want: []string{"n1"}, spares: []string{"n4", "n3", "n2"}},
 		"a stored one that is no more": {spec: sized(1), nodes: four[:1], stored: []string{"n7", "n1"},

@@ -34,6 +34,7 @@ func (a *Agent) listen(ctx context.Context) (net.Listener, error) {
 		return nil, err
 	}
 	conf.NextProtos = []string{"http/1.1"}
+	a.operator.CAs = conf.ClientCAs
 	joining := conf.Clone()
 	joining.ClientAuth = tls.VerifyClientCertIfGiven
 	conf.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -69,6 +70,11 @@ func (a *Agent) addressAway() error {
 // serve answers until ctx ends. Then it lets the present calls finish for a moment.
 func (a *Agent) serve(ctx context.Context, l net.Listener, ready func()) error {
 	s := newServer(authorized(a.routes()), a.log)
+	s.ConnState = func(c net.Conn, state http.ConnState) {
+		if door.ConnState(c, state); state == http.StateClosed {
+			a.operator.Closed(c.(*tls.Conn))
+		}
+	}
 	failed := make(chan error, 1)
 	go func() { failed <- s.Serve(l) }()
 	tending, stop := context.WithCancel(ctx)

@@ -108,7 +108,7 @@ func TestNodeThatTheAPIDoesNotKnow(t *testing.T) {
 	ctx := rig.Context(t, 15*time.Minute)
 	l := rig.Up(t, 5)
 	first := l.Nodes[0]
-	must(t, l, 0, []string{"pivot", "--state-dir", first.StateDir(), "--nodes", l.NodesFlag(3)})
+	must(t, l, 0, []string{"pivot", "--state-dir", first.StateDir(), l.NodesFlag(3)})
 	d := &day{Lab: l, t: t, k: l.StartKube(0)}
 	d.k.AddNodes(1, 5)
 	d.begin(3, quietPace)

@@ -146,7 +146,8 @@ func addressInherited(ctx context.Context, d *day) {
 	n := d.Nodes[3]
 	d.down(n)
 	rig.Must(d.t, n.Kill("all"))
-	for _, dir := range []string{n.StateDir(), n.DataDir(), filepath.Dir(n.PKIDir())} {
+	for _, dir := range []string{n.StateDir(), n.DataDir(), filepath.Dir(n.PKIDir()),
+		filepath.Join(n.Dir, "bundle.json")} {
 		rig.Must(d.t, os.Rename(dir, dir+".gone"))
 	}
 	n.Name, n.Ref.Name = "cp-9", "cp-9"

@@ -18,8 +18,11 @@ import (
 // most reasons are kept. The operator has fewer.
 const most = 8
 
-// Board has the last hindrance of each reason. The zero value is ready for use.
+// Board has the last hindrance of each reason.
 type Board struct {
+	// CAs must have signed an expired certificate, or it does not count.
+	CAs *x509.CertPool
+
 	mu    sync.Mutex
 	notes []note
 }
@@ -35,11 +38,11 @@ func (b *Board) Post(_ context.Context, in wire.HindranceRequest) (wire.Reply, e
 	return wire.Reply{V: wire.V, OK: true}, nil
 }
 
-// TurnedAway takes the error of a TLS handshake: an operator whose certificate has expired gets no further.
-// The certificate counts only if one of cas signed it.
-func (b *Board) TurnedAway(err error, cas *x509.CertPool) {
+// Closed looks at a connection that has ended. An operator whose certificate has expired gets no further than the
+// handshake, whose error a second call returns again (Go 1.25, crypto/tls/conn.go, handshakeErr).
+func (b *Board) Closed(c *tls.Conn) {
 	var bad *tls.CertificateVerificationError
-	if !errors.As(err, &bad) || len(bad.UnverifiedCertificates) == 0 {
+	if !errors.As(c.Handshake(), &bad) || len(bad.UnverifiedCertificates) == 0 {
 		return
 	}
 	leaf, between := bad.UnverifiedCertificates[0], x509.NewCertPool()
@@ -49,7 +52,7 @@ func (b *Board) TurnedAway(err error, cas *x509.CertPool) {
 	for _, c := range bad.UnverifiedCertificates[1:] {
 		between.AddCert(c)
 	}
-	if _, err := leaf.Verify(x509.VerifyOptions{Roots: cas, Intermediates: between, CurrentTime: leaf.NotAfter,
+	if _, err := leaf.Verify(x509.VerifyOptions{Roots: b.CAs, Intermediates: between, CurrentTime: leaf.NotAfter,
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err == nil {
 		b.add(wire.Hindrance{Reason: "NoCertificate",
 			Text: "the operator's certificate expired at " + leaf.NotAfter.UTC().Format(time.RFC3339)})
