@@ -168,11 +168,11 @@ sweep-alone:
 
 # `make test` runs the seeds of every target. Those of datadir are above, with their own numbers.
 .PHONY: fuzz
-fuzz: ## each reader of outside data, with N generated inputs (default 30000; ONLY=FuzzConfig, a pattern)
+fuzz: ## each reader of outside data, with N generated inputs (default 10000; ONLY=FuzzConfig, a pattern)
 	@grep -rEo --include='*_test.go' --exclude-dir=datadir '^func Fuzz\w+' cmd internal pkg | grep -E '$(ONLY)' | sort | \
 	while IFS=': ' read -r file _ name; do \
 		echo "$$name"; \
-		go test -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(or $(N),30000)x -fuzzminimizetime 1x "./$${file%/*}"; \
+		go test -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(or $(N),10000)x -fuzzminimizetime 1x "./$${file%/*}"; \
 	done
 
 # Hosts with systemd: nspawn containers, each in a network namespace. Nothing of

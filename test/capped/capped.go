@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime/debug"
 	"runtime/metrics"
 	"strings"
 	"testing"
@@ -36,6 +37,7 @@ func Run(t *testing.T, mib uint64, test func(t *testing.T)) {
 		return
 	}
 	before := peak()
+	debug.SetMemoryLimit(int64(before + mib<<20/2)) // a collector that lags on a loaded machine fails no test
 	check := func() {
 		if now := peak(); now > before+mib<<20 {
 			panic(fmt.Sprintf("memory grew by %d MiB", (now-before)>>20))
