@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/etcd-selfhost/etcd-selfhost/internal/look"
@@ -97,14 +95,11 @@ func (a *app) archiveLook(ctx context.Context, f lookFlags) error {
 		return fmt.Errorf("%w; choose another port with --port", err)
 	}
 	defer listen.Close()
-	// A second Ctrl-C must not leave Secrets and a manifest behind.
-	again := make(chan os.Signal, 1)
-	signal.Notify(again, os.Interrupt, syscall.SIGTERM)
-	defer signal.Stop(again)
 	dir, err := os.MkdirTemp(f.in, "look-")
 	if err != nil {
 		return fmt.Errorf("%w; name a folder with enough space: --in DIR", err)
 	}
+	defer tidyFirst(dir)() // a second Ctrl-C must not leave Secrets and a manifest behind
 	defer os.RemoveAll(dir)
 	b, _, err := a.seedMade(ctx, seedbuild.Options{Name: "look", PeerURL: "http://127.0.0.1:2380",
 		Token: filepath.Base(dir)})

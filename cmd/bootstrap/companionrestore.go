@@ -201,7 +201,7 @@ func (a *app) companionDryRun(c archive.Companion, plan backup.Landings) {
 	}
 	a.printf("%s of epoch %d, saved %s\n", report.Count(len(plan), "file"), c.Epoch, text.Time(c.Written))
 	if err := plan.Check(); err != nil {
-		a.printf("a restore would write nothing:\n%s\n", text.Lines(err.Error()))
+		a.printf("a restore would write nothing:\n%s\n", text.Error(err))
 	}
 }
 

@@ -111,12 +111,12 @@ func TestForgedCompanionIsFound(t *testing.T) {
 		cert, certErr := os.ReadFile(dir + "/ca.crt")
 		key, keyErr := os.ReadFile(other.dir + "/pki/etcd/ca.key")
 		c, err := s.store.PutCompanion(t.Context(), s.line, []archive.File{{Path: dir + "/ca.crt", Data: cert},
-			{Path: dir + "/ca.key", Data: key}, {Path: "/etc/kubernetes/manifests/pod"}}, []agekeys.Recipient{s.to})
+			{Path: dir + "/ca.key", Data: key}, {Path: "/etc/kubernetes/manifests/a\nb"}}, []agekeys.Recipient{s.to})
 		object := filepath.Join(strings.TrimPrefix(s.store.URL(), "file://"), c.Key)
 		s.must(certErr, keyErr, err,
 			os.Rename(object, filepath.Dir(object)+"/0000000001-9000000000000-0123456789abcdef.companion"))
 
-		s.run(exitDone, s.restore("--dry-run"), "in the future", "/pod (a static pod")
+		s.run(exitDone, s.restore("--dry-run"), "in the future", `/a\nb (a static pod`)
 		s.run(exitUsage, s.restore("--key-hash="), "no hash")
 		said := s.run(exitRefused, s.restore(s.hash), "KeyNotInCompanion")
 		s.nothingWritten()

@@ -105,6 +105,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	if err := o.work(ctx); err != nil {
 		o.Logger.Error("operator ends", "error", err)
 		return 1

@@ -12,6 +12,10 @@ var (
 	PipeTime = wait("PipeTime", 2*time.Minute, "the time to read a pipe", "It leaves time to type a passphrase.")
 )
 
+// TidyTime is for the one command that holds a second Ctrl-C off.
+var TidyTime = wait("TidyTime", 10*time.Second, "the end of `archive look` after a second Ctrl-C",
+	"Then it removes the restored data and exits.")
+
 // The archive. No limit may fall below what a release has written.
 var (
 	ArchiveDocument = size("ArchiveDocument", 1<<20, "a JSON document in an archive", "They have a few KiB.")

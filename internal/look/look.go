@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/etcd-selfhost/etcd-selfhost/internal/limits"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/backup"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/durable"
@@ -64,7 +65,9 @@ func passOn(listen net.Listener, conf *tls.Config, socket string) {
 		go func() {
 			from := tls.Server(c, conf)
 			defer from.Close()
-			if from.Handshake() != nil {
+			brief, cancel := context.WithTimeout(context.Background(), limits.HandshakeTime.Time())
+			defer cancel()
+			if from.HandshakeContext(brief) != nil {
 				return
 			}
 			to, err := net.Dial("unix", socket)
