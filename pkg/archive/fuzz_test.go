@@ -36,7 +36,8 @@ func FuzzObject(f *testing.F) {
 		if err == nil && !bytes.HasSuffix(raw, p.hash[:]) || err != nil && !Is(err, Damaged, Locked, Newer) {
 			t.Errorf("hash %s, %v", p.hash, err)
 		}
-	}, string(forged(f, fuzzed, blankEntries(1, 3, 9))), string(forged(f, fuzzed, blankEntries(1, 3, 9), id.Recipient())))
+	}, string(forged(f, fuzzed, blankEntries(1, 3, 9))),
+		string(forged(f, fuzzed, blankEntries(1, 3, 9), id.Recipient())))
 }
 
 func FuzzEntries(f *testing.F) {
