@@ -37,8 +37,8 @@ First run 'bootstrap token create' on a node of the cluster. It prints the whole
 command to run here. ADDR is the address of that node's agent, as IP or IP:PORT.
 
 join makes this node's private keys here, and the other node's agent signs the
-certificates. No private key is sent, except the CA's if the token was made with
---with-ca-key. join sends the token only to an agent that proves to belong to
+certificates. No private key is sent, except the CA's, unless the token
+withholds it. join sends the token only to an agent that proves to belong to
 the CA with the given hash. On a host with systemd, join then runs
 'bootstrap install', unless you name another --state-dir.
 

@@ -25,8 +25,8 @@ import (
 )
 
 func (a *app) pkiCmd() *cobra.Command {
-	cmd := &cobra.Command{Use: "pki", Short: "Make certificates for further nodes, and renew those of this node"}
-	cmd.AddCommand(a.pkiBundleCmd(), a.pkiRenewCmd(), a.pkiRequestsCmd())
+	cmd := &cobra.Command{Use: "pki", Short: "Make and renew certificates, and look after the CA's key"}
+	cmd.AddCommand(a.pkiBundleCmd(), a.pkiRenewCmd(), a.pkiRequestsCmd(), a.pkiShareKeyCmd(), a.pkiNewCACmd())
 	return cmd
 }
 
@@ -240,7 +240,7 @@ func (a *app) pkiRenew(ctx context.Context, bundle string, unasked bool) error {
 		return err
 	}
 	spec, err := a.node().Spec()
-	all := pki.Audience{Self: id, Nodes: spec.Known(), Unread: err, Unasked: unasked}
+	all := pki.Audience{Self: id, Nodes: pki.Present(spec), Unread: err, Unasked: unasked}
 	if bundle != "" {
 		b, err := pki.ReadBundle(bundle)
 		if err != nil {

@@ -47,7 +47,8 @@ service, or to begin again after a failed installation.
 
 1. It asks you to type the name of the node.
 2. If the cluster has other members, it removes this node's member from it, as
-   'bootstrap pivot --remove' does.
+   'bootstrap pivot --remove' does. The last node with the CA's key gives it to
+   another one.
 3. It removes the systemd units and ends the processes.
 4. It moves the data directories to the attic, and renames the state directory
    and the certificates that were made here.
@@ -100,6 +101,7 @@ func (a *app) reset(ctx context.Context, f resetFlags) error {
 			return err
 		}
 	}
+	a.leaveKeyBehind(ctx, id)
 	if err := a.resetUnits(ctx, f.unitDir); err != nil {
 		return err
 	}

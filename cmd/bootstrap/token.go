@@ -40,7 +40,7 @@ type tokenFlags struct {
 }
 
 func (a *app) tokenCreateCmd() *cobra.Command {
-	var f tokenFlags
+	f := tokenFlags{caKey: true}
 	cmd := &cobra.Command{
 		Use:   "create [--ttl 2h]",
 		Short: "Create a token for one further node, and print the command to run there",
@@ -49,6 +49,10 @@ command to run on that node.
 
 The token is shown only once. The hash in the command lets the new node check
 this cluster's CA before it sends the token.
+
+The new node gets the CA's key, so that the cluster does not lose it with one
+machine. With --with-ca-key=false it stays without, until you name it to
+'bootstrap pki share-key'.
 
 Run create on a node that has the CA's key: its agent signs the new node's
 certificates. Any other agent refuses (NoCAKey). If the key is on no node, tokens
@@ -59,7 +63,7 @@ cannot be used: run 'bootstrap pki requests' on the new node.`,
 	}
 	outputFlag(cmd, &f.out)
 	cmd.Flags().DurationVar(&f.ttl, "ttl", defaultTokenTTL, "how long the token works, such as 90m; 168h at most")
-	bind(cmd, &f.caKey, "with-ca-key", "also give the new node the CA's key, so that it can make tokens and bundles")
+	bind(cmd, &f.caKey, "with-ca-key", "give the new node the CA's key; =false keeps it from that node")
 	bind(cmd, &f.join, "print-join-command", "print only the command for the further node")
 	a.clientFlags(cmd)
 	return cmd

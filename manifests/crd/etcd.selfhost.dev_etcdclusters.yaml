@@ -454,6 +454,8 @@ spec:
                     - SpecFromThePast: The object came back with restored data, and the
                       agents have a later spec.
                     - SlowDisk: A member's disk is slow.
+                    - CAKeySafe: The CA's key is on more than one node, if there are
+                      several.
                     - BackupCurrent: What is written is in the archive a moment later.
                     - BackupVerified: A restore has lately proved the archive.
 
@@ -481,6 +483,15 @@ spec:
                     - QuorumHeld: A majority of the voters serves.
                     - AllVotersServe: Every voter serves.
                     - VotersMissing: A voter does not serve.
+                    - CAKeyHeld: Several nodes have the CA's key, or the only node does.
+                    - CAElsewhere: A company's CA signs the certificates, and its key is on
+                      no node.
+                    - OneCAKey: Only one of several nodes has the CA's key.
+                    - CAKeyLost: No node has the key of the cluster's own CA.
+                    - NewCAUnused: A node has the key of a new CA, and signs nothing with
+                      it yet.
+                    - CAKeyUnknown: A node that may have the CA's key is silent, cannot
+                      read it, or has an older agent.
                     - SlowFsync: One of 100 writes to a member's log took more than 0.5
                       seconds to reach its disk over the last minute.
                     - Shipped: What is written is in the archive a moment later.

@@ -48,6 +48,10 @@ func Apply(s State, step Step) State {
 		before = s.targets()
 	case MoveLeader:
 		s.Leader = step.ID
+	case HandOverCAKey:
+		if to := staysWith(&s, TakesKey); to != nil {
+			to.CAKey = HasKey
+		}
 	case WriteTombstone:
 		s.bury(Tombstone{ID: step.ID})
 	case FinishTombstone:

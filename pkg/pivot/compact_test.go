@@ -39,6 +39,9 @@ func compact(s State) string {
 		if n.RollUnfit != "" {
 			b.WriteString("rollunfit " + n.Name + " " + n.RollUnfit + "\n")
 		}
+		if n.CAKey != "" {
+			fmt.Fprintf(&b, "cakey %s %s\n", n.Name, n.CAKey)
+		}
 		if n.Disk.Known {
 			fmt.Fprintf(&b, "disk %s %d MiB\n", n.Name, n.Disk.Free>>20)
 		}

@@ -106,6 +106,8 @@ func parseFact(s *State, f []string) error {
 		} else {
 			n.RollUnfit = words
 		}
+	case "cakey":
+		s.Node(f[1]).CAKey = CAKey(f[2])
 	case "epoch":
 		n, err := strconv.ParseUint(f[1], 10, 64)
 		s.Epoch = n

@@ -22,7 +22,7 @@ var memberRules = []rule{
 	replaceLost, directories, rollBack, downgradeFirst, joinsDowngrade, unfitNodes, registerLearners, restartLate,
 	startLearners,
 	awaitLearners, votersServe, promoteLearners, proveBeforeLeaving, routeMembers, promoteLast,
-	moveLeader, leaveSeed, leaveUnnamed, proveBeforeRetiring, routeAll,
+	moveLeader, keepCAKey, leaveSeed, leaveUnnamed, proveBeforeRetiring, routeAll,
 	retireLeft, awaitVoters, storeSpec, rollMembers,
 }
 

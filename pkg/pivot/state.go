@@ -222,6 +222,7 @@ type Node struct {
 	Member  Slot
 	Seed    Slot
 	Proxy   Proxy
+	CAKey   CAKey
 	// Disk under its data directory; not part of String, since it changes all the time.
 	Disk Disk
 	// Unfit says why a member that starts there now would come to nothing

@@ -23,6 +23,7 @@ const (
 	ProveHashes       Kind = "ProveHashes"
 	RouteProxies      Kind = "RouteProxies"
 	MoveLeader        Kind = "MoveLeader"
+	HandOverCAKey     Kind = "HandOverCAKey"
 	WriteTombstone    Kind = "WriteTombstone"
 	FinishTombstone   Kind = "FinishTombstone"
 	WithdrawTombstone Kind = "WithdrawTombstone"

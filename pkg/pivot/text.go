@@ -71,6 +71,9 @@ func (n Node) String() string {
 	if n.Unfit != "" {
 		out += " unfit=" + strconv.Quote(n.Unfit)
 	}
+	if n.CAKey != "" {
+		out += " cakey=" + string(n.CAKey)
+	}
 	if n.Behind {
 		out += " behind"
 	}

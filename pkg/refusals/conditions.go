@@ -2,7 +2,7 @@ package refusals
 
 var statusConditions = Group{
 	Title: "Conditions in bootstrap status",
-	About: "`Pivoted`, `SlowDisk` and `BackupVerified` are there too, as an EtcdCluster has them.",
+	About: "`Pivoted`, `SlowDisk`, `CAKeySafe` and `BackupVerified` are there too, as an EtcdCluster has them.",
 	Entries: []Entry{
 		{"QuorumHeld", "A majority of the voters serves, so etcd takes writes.",
 			"If it is False, run `bootstrap recover`: it says what is left.", "runbooks/quorum-lost.md"},
@@ -62,6 +62,8 @@ var conditions = Group{
 			"reference/operator.md"},
 		{"SlowDisk", "A member's disk is slow.",
 			"Move other load away from that disk. No member is replaced for it.", "reference/operator.md"},
+		{"CAKeySafe", "The CA's key is on more than one node, if there are several.",
+			"If it is False, run the command in its message.", "runbooks/ca-key.md"},
 		{"BackupCurrent", "What is written is in the archive a moment later.",
 			"If it is False, run `bootstrap archive status`.", "runbooks/archive-behind.md"},
 		{"BackupVerified", "A restore has lately proved the archive.",

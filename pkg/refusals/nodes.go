@@ -70,8 +70,14 @@ var nodes = Group{
 		{"TooManyTokens", "The node has too many tokens.",
 			"Delete some with `bootstrap token delete`.", ""},
 		{"NoCAKey", "This node does not have the CA's key, so it cannot sign certificates.",
-			"Run the command on a node that has it, usually the first one. If the key is on no node, run `bootstrap " +
-				"pki requests` on the host that needs certificates.", "runbooks/company-ca.md"},
+			"Run the command on a node that has it. Under a company's CA, run `bootstrap pki requests` on the host " +
+				"that needs certificates. If the key is lost, run `bootstrap pki new-ca`.", "runbooks/ca-key.md"},
+		{"LastCAKey", "The CA's key would leave the cluster with this node.",
+			"Run `bootstrap pki share-key NODE` there, with a node that stays. Upgrade that node's agent first if it " +
+				"is older.", "runbooks/ca-key.md"},
+		{"CAKeyExists", "A node has the CA's key, or may have it, so no new CA was made.",
+			"Run `bootstrap pki share-key` on the node that has it. Take out nodes that are gone for good.",
+			"runbooks/ca-key.md"},
 		{"NoRequests", "No certificates were requested here, so this host has no keys for them.",
 			"Bring the certificates to the host on which `bootstrap pki requests` was run.", "runbooks/company-ca.md"},
 		{"CAUnknown", "It is not known which CA etcd is to trust.",

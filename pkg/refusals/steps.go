@@ -17,6 +17,7 @@ var steps = Group{
 		{"MoveLeader", "Leadership moves to another member, while the proxies pause client traffic for a moment.",
 			"", ""},
 		{"WriteTombstone", "The agents record that a member is going to be removed.", "", ""},
+		{"HandOverCAKey", "The last node with the CA's key sends it to a node that stays, before it leaves.", "", ""},
 		{"FinishTombstone", "The agents record that the member was removed and never starts again.", "", ""},
 		{"WithdrawTombstone", "The agents take back the record of a removal that was not carried out.", "", ""},
 		{"StopMember", "The agent stops a seed or member.", "", ""},

@@ -56,6 +56,8 @@ func (d *Driver) do(ctx context.Context, v *View, want wire.Spec, step pivot.Ste
 		return d.client.RollBackSlot(ctx, d.addr(v, step.Node), slotRequest(act, step))
 	case pivot.EnableDowngrade, pivot.CancelDowngrade:
 		return d.downgrade(ctx, v, act, step)
+	case pivot.HandOverCAKey:
+		return d.handOverCAKey(ctx, v, step.Node)
 	case pivot.RouteProxies:
 		return d.routeProxies(ctx, v, act, want)
 	case pivot.WriteTombstone, pivot.FinishTombstone, pivot.WithdrawTombstone:

@@ -95,7 +95,7 @@ func (d *Driver) fillNode(v *View, nv *NodeView, want *wire.Spec) pivot.Node {
 		return n
 	}
 	n.Behind = nv.Obs.Epoch.Number != 0 && nv.Obs.Epoch.Number < v.Epoch.Number
-	n.Cluster = clusterText(nv.Obs.Epoch.ClusterID)
+	n.Cluster, n.CAKey = clusterText(nv.Obs.Epoch.ClusterID), caKeyOf(nv.Obs.CAKey)
 	if have := nv.Obs.Spec; have != nil && want != nil {
 		stored := *have
 		if v.Spec != nil && v.Spec.Fuller(stored) {

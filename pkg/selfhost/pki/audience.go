@@ -56,6 +56,12 @@ type Audience struct {
 	Unasked bool
 }
 
+// Present returns the nodes of a spec without those that were taken out as lost.
+func Present(spec wire.Spec) []wire.NodeRef {
+	spec.Leaving = slices.DeleteFunc(slices.Clone(spec.Leaving), func(l wire.Leaving) bool { return l.Lost != "" })
+	return spec.Known()
+}
+
 func (a Audience) others() []wire.NodeRef {
 	return slices.DeleteFunc(slices.Clone(a.Nodes), func(n wire.NodeRef) bool { return n.Name == a.Self.Node.Name })
 }
@@ -67,7 +73,7 @@ func (a Audience) Renew(ctx context.Context, names []Name, now time.Time, ask Si
 		certs, err := ask(in)
 		if NobodySigns(err) {
 			err = a.Self.Refusal("NoCAKey", "no node that it knows has the key either",
-				"certificates that are signed elsewhere: run `bootstrap pki requests` on this node", "")
+				"certificates that are signed elsewhere: run `bootstrap pki requests` on this node; "+LostKey, "")
 		}
 		return certs, err
 	})

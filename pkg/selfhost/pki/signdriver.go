@@ -26,6 +26,9 @@ var ErrNoCAKey = errors.New("no CA key on this node")
 // WithoutKey is the way out of every message that sends a person to the CA's key.
 const WithoutKey = "if the key is on no node, run `bootstrap pki requests` on the host that needs certificates"
 
+// LostKey follows WithoutKey where the CA may be the cluster's own.
+const LostKey = "if the key is lost, run `bootstrap pki new-ca`"
+
 // OperatorWithoutKey is the same for the operator's certificate.
 const OperatorWithoutKey = "if the key is on no node, run `bootstrap pki requests --operator` on any node"
 

@@ -58,7 +58,7 @@ func newConditions(r *Status, v *driver.View) []Condition {
 		out = append(out, Condition{"CertificatesValid", "False", fmt.Sprintf("%s of %s expires on %s", c.Name, c.Node,
 			c.NotAfter.Format(time.DateOnly))})
 	}
-	return out
+	return append(out, caKeyCondition(v)...)
 }
 
 // watched says what the agents wait for before they recover by themselves, and which apiservers a

@@ -132,6 +132,7 @@ func NewStatus(v *driver.View, d pivot.Decision) *Status {
 	if r.Advice = advice.For(v.State, symptoms(v, r.Quorum.held())); r.Advice[0].Need == advice.Nothing {
 		r.Advice = slices.Insert(r.Advice, 1, r.warnings()...)
 	}
+	r.Advice = append(r.Advice, caKeyAdvice(v)...)
 	r.Health, r.Next.Waits = r.health(), r.Next.Waits && r.Advice[0].Need == advice.Wait
 	if who := stoppedByArchive(v); len(who) > 0 && len(v.Members) == 0 {
 		r.Next = Next{Refusals: []string{strings.Join(who, ", ") + " stopped, because the archive says that the " +

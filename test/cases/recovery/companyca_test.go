@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -47,6 +46,9 @@ func TestCompanyCA(t *testing.T) {
 		b.served(second.Cert)
 		b.restartNode(ctx, 2) // its peers see the new certificates only on new connections
 		b.look("look", "first certificate to expire")
+		if k := b.Led(ctx).CAKeySafe(); k.Reason != "CAElsewhere" {
+			b.t.Errorf("a company's CA is taken for a lost key: %v", k)
+		}
 		b.operatorDrives()
 	})
 }
@@ -132,14 +134,7 @@ func (l *loss) restartNode(ctx context.Context, i int) {
 // runOn runs a command line on node i until it ends with code and says all of want.
 func (l *loss) runOn(i int, line string, code int, want ...string) {
 	l.t.Helper()
-	l.Eventually(slow, fmt.Sprintf("%s to end with %d and say %q", line, code, want), func() (bool, string) {
-		r := l.Run(append(strings.Fields(line), "--state-dir", l.Nodes[i].StateDir())...)
-		ok := r.Code == code
-		for _, w := range want {
-			ok = ok && strings.Contains(r.Stdout+r.Stderr, w)
-		}
-		return ok, r.String()
-	})
+	l.Says(l.Nodes[i], line, code, want...)
 }
 
 // T5: a second CA of the same name is put beside the first. It signs nothing until all trust it.

@@ -117,7 +117,7 @@ func (o *Office) renewDue(ctx context.Context) (next time.Time, err error) {
 	}
 	all := pki.Audience{Self: o.Identity}
 	if _, spec, _ := o.State.View(); spec != nil {
-		all.Nodes = spec.Known()
+		all.Nodes = pki.Present(*spec)
 	}
 	renewed, err := all.Renew(ctx, due, o.Now(), func(in map[string]wire.Renewal) (map[string]string, error) {
 		certs, err := o.Renew(ctx, in)

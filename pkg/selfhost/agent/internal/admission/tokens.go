@@ -168,7 +168,8 @@ func (o *Office) CreateToken(_ context.Context, in wire.TokenRequest) (wire.Toke
 func (o *Office) canSign() error {
 	err := pki.CanSign(o.Identity.PKIDir, o.Now())
 	if errors.Is(err, pki.ErrNoCAKey) {
-		return o.Identity.Refusal("NoCAKey", err.Error(), "the agent of a node that has it; "+pki.WithoutKey, "")
+		return o.Identity.Refusal("NoCAKey", err.Error(),
+			"the agent of a node that has it; "+pki.WithoutKey+"; "+pki.LostKey, "")
 	}
 	if err != nil {
 		return err
