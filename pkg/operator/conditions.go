@@ -30,6 +30,7 @@ func (t *turn) conditions() []metav1.Condition {
 	set(t.undersized())
 	set(t.pivoted())
 	set(t.slowDisk())
+	set(t.caKeySafe())
 	t.backupConditions(&out, set)
 	switch {
 	case t.past.is:

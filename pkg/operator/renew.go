@@ -44,8 +44,9 @@ func (o *Operator) renew(ctx context.Context, w *world) {
 	if err := o.renewOnce(ctx, w); err != nil {
 		again, warn := afterFailure(err, w.id.leaf.NotAfter.Sub(o.cfg.Now()))
 		if pki.NobodySigns(err) {
-			err = fmt.Errorf("the operator's certificate ends on %s, and no agent has the CA's key; %s",
-				w.id.leaf.NotAfter.UTC().Format(time.RFC3339), pki.OperatorWithoutKey)
+			err = fmt.Errorf("the operator's certificate ends on %s, and no agent has the CA's key; "+
+				"follow docs/runbooks/company-ca.md, or ca-key.md there if the key is lost",
+				w.id.leaf.NotAfter.UTC().Format(time.RFC3339))
 		}
 		o.renewNot = o.cfg.Now().Add(again)
 		o.log.Warn("driver certificate not renewed", "expires", w.id.leaf.NotAfter, "error", err)

@@ -49,6 +49,8 @@ const (
 	// ConditionSlowDisk: etcd's log waits long for a member's disk. The member is not replaced,
 	// because it is slow and not lost.
 	ConditionSlowDisk = "SlowDisk"
+	// ConditionCAKeySafe: the CA's key is on more than one node, if there are several.
+	ConditionCAKeySafe = "CAKeySafe"
 	// ConditionBackupCurrent: each write is in the archive a moment later. This condition and the
 	// next one exist only if there is an archive.
 	ConditionBackupCurrent = "BackupCurrent"
