@@ -53,12 +53,12 @@ func (a *app) newCA(ctx context.Context, n nodeCall) error {
 next (docs/runbooks/ca-key.md, which also has the operator's part):
   1. copy ca.crt to each node that is not named above
   2. reboot every node, one at a time; after each:
-       bootstrap status --wait
+       %s
   3. on this node, then on each other one:
-       bootstrap pki renew
+       %s
   4. on this node:
-       bootstrap pki share-key
-`)
+       %s
+`, a.toldLine("status", "--wait"), a.toldLine("pki", "renew"), a.toldLine("pki", "share-key"))
 	if len(n.view.State.Voters()) < 3 {
 		a.printf("\nWARNING: with fewer than three members, a reboot stops all writes. The runbook\n" +
 			"shows how two members avoid that.\n")
