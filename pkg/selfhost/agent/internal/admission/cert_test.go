@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/metric"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
@@ -40,5 +41,21 @@ func TestDueWithoutAnyKey(t *testing.T) {
 	*now = now.AddDate(0, 11, 0)
 	if _, err := o.renewDue(t.Context()); err == nil || !strings.Contains(err.Error(), "`bootstrap pki requests`") {
 		t.Error(err)
+	}
+}
+
+func TestCAKeyMetric(t *testing.T) {
+	o, _, _ := office(t)
+	held := metric.Text(o.Metrics)
+	errKey := os.Remove(pki.KeyFile(o.Identity.PKIDir, pki.CA))
+	lost := metric.Text(o.Metrics)
+	_, err := pki.WriteRequests(pki.RequestParams{Identity: o.Identity,
+		Params: pki.Params{PKIDir: o.Identity.PKIDir, Node: o.Identity.Node}}, t.TempDir())
+	if err := errors.Join(errKey, err); err != nil {
+		t.Fatal(err)
+	}
+	if company := metric.Text(o.Metrics); !strings.HasSuffix(held, "ca_key_held 1\n") ||
+		!strings.HasSuffix(lost, "ca_key_held 0\n") || company != "" {
+		t.Errorf("with the key %q, without %q, under a company's CA %q", held, lost, company)
 	}
 }
