@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
@@ -55,11 +56,23 @@ func impossible(v *driver.View) *Refusal {
 	if r := pivot.VersionProblem(w.EtcdVersion, v.State.ClusterVersion, versions(v)); r != nil {
 		return &Refusal{Name: r.Name, Found: r.Found, Want: r.Want}
 	}
-	if heart, elect, ok := w.Settings.Timing(); !ok {
-		return &Refusal{Name: ReasonSettings, Found: fmt.Sprintf("heartbeatMillis is %d and electionMillis is %d",
-			heart, elect), Want: "an election timeout of at least five heartbeats"}
+	p := v.Impossible(*w)
+	if v.Spec != nil {
+		p = cmp.Or(v.Spec.UndoneBy(w.Settings), p)
 	}
-	return nil
+	if p == nil {
+		return nil
+	}
+	field := cmp.Or(settingFields[p.Flag], p.Flag+" in spec.settings.extraArgs")
+	return &Refusal{Name: ReasonSettings, Found: p.Found(field), Want: p.Want}
+}
+
+// settingFields are the object's names for etcd's flags.
+var settingFields = map[string]string{
+	wire.FlagQuota:         "spec.settings.quota",
+	wire.FlagHeartbeat:     "spec.settings.heartbeatMillis",
+	wire.FlagElection:      "spec.settings.electionMillis",
+	wire.FlagSnapshotCount: "spec.settings.snapshotCount",
 }
 
 // otherCluster refuses agents that are not those of the cluster that this API

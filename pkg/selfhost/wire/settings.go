@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -63,8 +64,16 @@ var ExtraFlags = []string{
 	"watch-progress-notify-interval",
 }
 
+// etcd's names for the fields of Settings.
+const (
+	FlagHeartbeat     = "heartbeat-interval"
+	FlagElection      = "election-timeout"
+	FlagQuota         = "quota-backend-bytes"
+	FlagSnapshotCount = "snapshot-count"
+)
+
 // ownFields are flags that have a field of their own in Settings.
-var ownFields = []string{"heartbeat-interval", "election-timeout", "quota-backend-bytes", "snapshot-count"}
+var ownFields = []string{FlagHeartbeat, FlagElection, FlagQuota, FlagSnapshotCount}
 
 // CheckExtra returns what is wrong with extra arguments: one is not --name=value, is not in
 // ExtraFlags, or is there twice.
@@ -86,6 +95,47 @@ func CheckExtra(extra []string) error {
 		seen[name] = true
 	}
 	return nil
+}
+
+func cutArg(arg string) (name, value string) {
+	name, value, _ = strings.Cut(strings.TrimPrefix(arg, "--"), "=")
+	return name, value
+}
+
+// Flags returns what is set, by etcd's names.
+func (s Settings) Flags() map[string]string {
+	out := map[string]string{}
+	for name, n := range map[string]int64{FlagHeartbeat: int64(s.HeartbeatMillis), FlagQuota: s.QuotaBytes,
+		FlagElection: int64(s.ElectionMillis), FlagSnapshotCount: int64(s.SnapshotCount)} {
+		if n != 0 {
+			out[name] = strconv.FormatInt(n, 10)
+		}
+	}
+	for _, arg := range s.Extra {
+		name, value := cutArg(arg)
+		out[name] = value
+	}
+	return out
+}
+
+// SettingsOf reads the settings out of the arguments that an agent gave an etcd.
+func SettingsOf(args []string) (s Settings) {
+	for _, arg := range args {
+		name, value := cutArg(arg)
+		switch n, _ := strconv.ParseInt(value, 10, 64); {
+		case name == FlagHeartbeat:
+			s.HeartbeatMillis = int(n)
+		case name == FlagElection:
+			s.ElectionMillis = int(n)
+		case name == FlagQuota:
+			s.QuotaBytes = n
+		case name == FlagSnapshotCount:
+			s.SnapshotCount = int(n)
+		case slices.Contains(ExtraFlags, name):
+			s.Extra = append(s.Extra, arg)
+		}
+	}
+	return s
 }
 
 // Equal reports whether both ask for the same.

@@ -39,6 +39,9 @@ type Spec struct {
 	// needs EtcdVersion.
 	Image    string   `json:"image,omitempty"`
 	Settings Settings `json:"settings"`
+	// Replaced are settings that a person has changed past the operator, as NAME=VALUE with etcd's
+	// names and the old values. They stay on record until an EtcdCluster without them is stored.
+	Replaced []string `json:"replaced,omitempty"`
 	// Leaving are nodes that are no longer in Nodes, and whose members are to be removed.
 	Leaving []Leaving `json:"leaving,omitempty"`
 	// Source is the EtcdCluster object that this was copied from. It is nil if no operator ever
@@ -93,9 +96,10 @@ func (a Spec) Newer(b Spec) bool {
 }
 
 // Fuller reports whether b is the same spec as a, but an agent of an older release stored it
-// without its backup or its image.
+// without its backup, its image or its replaced settings.
 func (a Spec) Fuller(b Spec) bool {
-	return !a.Newer(b) && !b.Newer(a) && (a.Backup != nil && b.Backup == nil || a.Image != "" && b.Image == "")
+	return !a.Newer(b) && !b.Newer(a) && (a.Backup != nil && b.Backup == nil || a.Image != "" && b.Image == "" ||
+		len(a.Replaced) > len(b.Replaced))
 }
 
 // Node finds a node by name.
@@ -117,7 +121,8 @@ func (a Spec) Same(b Spec) bool {
 	return a.Target == b.Target && slices.EqualFunc(a.Nodes, b.Nodes, node) && a.Ports == b.Ports &&
 		a.EtcdBinary == b.EtcdBinary && a.EtcdVersion == b.EtcdVersion && a.Image == b.Image &&
 		a.Settings.Equal(b.Settings) && slices.EqualFunc(a.Leaving, b.Leaving, leaving) && a.Source.Same(b.Source) &&
-		a.Recovery.Same(b.Recovery) && a.Backup.Same(b.Backup) && a.Grow == b.Grow
+		a.Recovery.Same(b.Recovery) && a.Backup.Same(b.Backup) && a.Grow == b.Grow &&
+		slices.Equal(a.Replaced, b.Replaced)
 }
 
 // Over lays a wish over the stored spec: what the wish leaves out stays as it is stored. A wish
@@ -141,6 +146,9 @@ func (a Spec) Over(stored Spec) Spec {
 	if a.Source == nil {
 		out.Source = old.Source
 	}
+	if a.Source == nil && a.Replaced == nil {
+		out.Replaced = old.Replaced
+	}
 	if a.Recovery.QuorumLoss == "" {
 		out.Recovery = old.Recovery
 	}
@@ -159,7 +167,7 @@ func (a Spec) Clone() Spec {
 	for i := range a.Leaving {
 		a.Leaving[i].MoreAddresses = slices.Clone(a.Leaving[i].MoreAddresses)
 	}
-	a.Settings.Extra = slices.Clone(a.Settings.Extra)
+	a.Settings.Extra, a.Replaced = slices.Clone(a.Settings.Extra), slices.Clone(a.Replaced)
 	if a.Source != nil {
 		source := *a.Source
 		a.Source = &source
