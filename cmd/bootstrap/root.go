@@ -114,7 +114,8 @@ Exit codes:
 		verbs []*cobra.Command
 	}{
 		{"Set up and change a cluster:", []*cobra.Command{a.initCmd(), a.joinCmd(), a.tokenCmd(), a.pkiCmd(),
-			a.pivotCmd(), a.unpivotCmd(), a.installCmd(), a.uninstallCmd(), a.readdressCmd(), a.resetCmd()}},
+			a.pivotCmd(), a.unpivotCmd(), a.settingsCmd(),
+			a.installCmd(), a.uninstallCmd(), a.readdressCmd(), a.resetCmd()}},
 		{"See what is going on:", []*cobra.Command{a.statusCmd(), a.journalCmd(), a.explainCmd(), a.supportCmd(),
 			a.versionCmd(), a.demoCmd()}},
 		{"Keep data, and bring it back:", []*cobra.Command{a.recoverCmd(), a.archiveCmd(), a.snapshotCmd(),

@@ -94,8 +94,8 @@ func otherCluster(c *v1alpha1.EtcdCluster, api string, v *driver.View) *Refusal 
 	if v.Epoch.Number < seen || v.Epoch.Number == seen && v.Epoch.ClusterID != 0 && c.Status.ClusterID != "" &&
 		c.Status.ClusterID != id {
 		return &Refusal{Name: ReasonOtherCluster, Total: true,
-			Found: fmt.Sprintf("the agents have epoch %d of cluster %s, and this object has seen epoch %d of cluster %s",
-				v.Epoch.Number, id, seen, c.Status.ClusterID),
+			Found: fmt.Sprintf("the agents have epoch %d of cluster %s, and this object has seen epoch %d of "+
+				"cluster %s", v.Epoch.Number, id, seen, c.Status.ClusterID),
 			Want: "the agents of the etcd that stores this API's objects"}
 	}
 	return nil

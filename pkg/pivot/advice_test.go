@@ -203,6 +203,11 @@ var beyondTheWalk = []trouble{
 	}},
 	{"the quota is reached", "AlarmNoSpace", advice.Act, func(_ state, y seen, _ node) {
 		y.Alarms = []advice.Alarm{{Type: "NOSPACE", Member: 0xa3}}
+		y.Roomier = "4Gi"
+	}},
+	{"an earlier release took any setting", "HarmfulSettings", advice.Act, func(_ state, y seen, _ node) {
+		y.Harmful = map[string]string{
+			"max-request-bytes": "max-request-bytes is 1000, but the apiserver writes objects of up to 1.5 MiB"}
 	}},
 	{"disarming that would clear CORRUPT too", "AlarmCorrupt", advice.Act, func(_ state, y seen, _ node) {
 		y.Alarms = []advice.Alarm{{Type: "NOSPACE", Member: 0xa3}, {Type: "CORRUPT", Member: 0xa3}}

@@ -94,7 +94,7 @@ func Apply(s State, step Step) State {
 // rolled: a process of what the spec asks for, or of what ran before, holds the lock.
 func rolled(s *State, sl *Slot, m *Member, on bool) {
 	sl.Class, sl.Proc, sl.PeerUp, sl.Kept, sl.Ended, sl.Failing = Running, Up, Yes, false, "", false
-	sl.CanRollBack = on
+	sl.CanRollBack, sl.Harms, sl.Cramped = on, "", false
 	if on {
 		sl.Outdated = ""
 		if s.Want.Version != "" {

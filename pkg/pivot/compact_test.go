@@ -164,13 +164,14 @@ func compactSlot(key string, sl Slot) string {
 	for _, w := range []struct {
 		name string
 		is   bool
-	}{{"learner", sl.Learner}, {"gone", sl.Gone}, {"failing", sl.Failing}, {"can-roll-back", sl.CanRollBack}} {
+	}{{"learner", sl.Learner}, {"gone", sl.Gone}, {"failing", sl.Failing}, {"can-roll-back", sl.CanRollBack},
+		{"on-trial", sl.OnTrial}, {"cramped", sl.Cramped}} {
 		if w.is {
 			out += "," + w.name
 		}
 	}
 	for _, w := range []struct{ name, val string }{{"version", sl.Version}, {"storage", sl.Storage},
-		{"outdated", sl.Outdated}, {"rollfailed", sl.RollFailed}} {
+		{"outdated", sl.Outdated}, {"rollfailed", sl.RollFailed}, {"harms", sl.Harms}} {
 		if w.val != "" {
 			out += "," + w.name + "=" + strings.ReplaceAll(w.val, " ", "~")
 		}

@@ -66,13 +66,16 @@ func rollWhole(s *State, step Step) *Refusal {
 	return nil
 }
 
-// rollBackGuard: only what was rolled and never served since goes back; a member
-// that served may have data that an older etcd cannot read.
+// rollBackGuard: only what was rolled and never served since, or harms writes, goes back;
+// a member that served may have data that an older etcd cannot read.
 func rollBackGuard(s *State, step Step) *Refusal {
 	if step.Kind != RollBackMember {
 		return nil
 	}
 	m := s.Member(step.ID)
+	if m != nil && s.harm(m) != "" {
+		return nil
+	}
 	if n := s.Node(step.Node); !s.ListKnown && n != nil && n.Agent == Answers && n.Slot(step.Slot).Assigned == step.ID {
 		// by its agent's record: without a leader it serves nobody
 		m = &Member{ID: step.ID, Node: step.Node, Slot: step.Slot}

@@ -28,7 +28,8 @@ import (
 //
 // A slot that is not written is absent/down. Flags of a slot: peerdown, parked,
 // late-restarted, args=VALUE, assigned=ID, why=WORD, kept, ended=WORD, gone, learner, failing,
-// can-roll-back, version=V, storage=V, outdated=WORD, rollfailed=WORD. Flags of a member:
+// can-roll-back, on-trial, cramped, harms=WORD,
+// version=V, storage=V, outdated=WORD, rollfailed=WORD. Flags of a member:
 // serves, notserving (neither: unknown), atindex, behind=N, unstarted, late, settled, unsettled,
 // clients, noclients, moved=WORD.
 
@@ -305,6 +306,12 @@ func parseSlot(sl *Slot, text string) (err error) {
 			sl.Storage = val
 		case "outdated":
 			sl.Outdated = strings.ReplaceAll(val, "~", " ")
+		case "on-trial":
+			sl.OnTrial = true
+		case "cramped":
+			sl.Cramped = true
+		case "harms":
+			sl.Harms = strings.ReplaceAll(val, "~", " ")
 		case "rollfailed":
 			sl.RollFailed = strings.ReplaceAll(val, "~", " ")
 		default:

@@ -8,7 +8,8 @@ import (
 
 // Rolling: members are brought to the spec's version and settings one at a time,
 // followers first, the leader last and after it has handed over: one change of
-// leadership in all (field case P5, U6). Each must serve in sync before the next.
+// leadership in all (field case P5, U6). Each must serve in sync, and take a write,
+// before the next.
 
 // outdated are the voters that are not what the spec asks for, in the order in
 // which they are rolled. Nothing is said of seeds: they end with the pivot.
@@ -41,7 +42,7 @@ func (s *State) rolling() MemberID {
 	}
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; n.Agent == Answers && s.Want.Has(n.Name) && (n.SpecCurrent != Yes || n.RollUnfit != "" ||
-			n.Member.RollFailed != "") {
+			n.Member.RollFailed+n.Member.Harms != "") {
 			return 0
 		}
 	}
@@ -66,6 +67,39 @@ func rollBack(s *State) Decision {
 		if sl := s.slotOf(&m); sl != nil && sl.CanRollBack && sl.Failing && m.Serves != Yes {
 			return doOn(RollBackMember, m.Node, m.Slot, m.ID, "it does not come up: "+orWord(sl.Ended,
 				"its process ended"))
+		}
+		if why := s.harm(&m); why != "" {
+			return doOn(RollBackMember, m.Node, m.Slot, m.ID, why)
+		}
+	}
+	return Decision{}
+}
+
+// harm is why a member that serves goes back now; empty: it does not. That is a restart, so the
+// other voters have to serve. A quota that is reached after the roll has ended does what it is for.
+func (s *State) harm(m *Member) string {
+	switch sl := s.slotOf(m); {
+	case sl == nil || sl.Harms == "" && !sl.Cramped:
+	case slices.ContainsFunc(s.Voters(), func(o Member) bool { return o.Serves != Yes }):
+	case sl.Harms != "" && sl.CanRollBack:
+		return "it refuses writes: " + sl.Harms
+	case sl.Cramped && len(s.outdated()) > 0:
+		return "the database has reached its lower quota, and etcd has raised NOSPACE"
+	}
+	return ""
+}
+
+// tried: a roll neither goes on nor ends before the member that was restarted has taken a write.
+func tried(s *State) Decision {
+	for _, m := range s.Voters() {
+		switch sl := s.slotOf(&m); {
+		case sl == nil || s.Node(m.Node).SpecCurrent != Yes:
+		case sl.Harms != "":
+			return refuse(Refusal{Name: "RollFailed", Step: RollMember, Node: m.Node,
+				Found: "it refuses writes, and cannot go back: " + sl.Harms, Want: "another version or other settings"})
+		case sl.OnTrial:
+			return refuse(Refusal{Name: "NotServing", Step: RollMember, Node: m.Node, Wait: true,
+				Found: "it has not taken a write since its restart", Want: "a write that it takes"})
 		}
 	}
 	return Decision{}
@@ -130,6 +164,9 @@ func joinsDowngrade(s *State) Decision {
 func rollMembers(s *State) Decision {
 	out := s.outdated()
 	if d := rollRefused(s, out); !d.silent() {
+		return d
+	}
+	if d := tried(s); !d.silent() {
 		return d
 	}
 	if len(out) == 0 {

@@ -189,7 +189,12 @@ type Slot struct {
 	Version, Storage string
 	// Outdated is why what runs is not what the spec asks for; empty: it is, or nothing is known.
 	Outdated string
-	// CanRollBack: it was rolled, has not served since, and what it ran before is known.
+	// OnTrial: it was rolled, serves, and has not taken a write yet. Harms is how it refused one.
+	OnTrial bool
+	Harms   string
+	// Cramped: it has reached a quota that its last roll lowered, and no member takes writes.
+	Cramped bool
+	// CanRollBack: it was rolled, has not served since or Harms, and what it ran before is known.
 	CanRollBack bool
 	// Failing: its process has died again and again since it was last told to run.
 	Failing bool

@@ -112,13 +112,14 @@ func (s Slot) String() string {
 	for _, f := range []struct {
 		name string
 		is   bool
-	}{{"learner", s.Learner}, {"gone", s.Gone}, {"failing", s.Failing}, {"can-roll-back", s.CanRollBack}} {
+	}{{"learner", s.Learner}, {"gone", s.Gone}, {"failing", s.Failing}, {"can-roll-back", s.CanRollBack},
+		{"on-trial", s.OnTrial}, {"cramped", s.Cramped}} {
 		if f.is {
 			out += " " + f.name
 		}
 	}
 	for _, f := range []struct{ name, val string }{{"version", s.Version}, {"storage", s.Storage},
-		{"outdated", s.Outdated}, {"rollfailed", s.RollFailed}} {
+		{"outdated", s.Outdated}, {"rollfailed", s.RollFailed}, {"harms", s.Harms}} {
 		if f.val != "" {
 			out += " " + f.name + "=" + strconv.Quote(f.val)
 		}

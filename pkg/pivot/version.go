@@ -32,7 +32,8 @@ func parseVersion(text string) (v etcdVersion, ok bool) {
 }
 
 // leastOf35 is the first 3.5 whose members can go to 3.6: earlier ones can bring
-// removed members back, or count voters as learners (etcd#19557, #20967).
+// removed members back, or count voters as learners (etcd#19557, #20967). etcd's guide
+// names 3.5.32, whose etcdutl also looks for v2 requests in the log. The agent does that itself.
 const leastOf35 = 26
 
 // leastOf36 is the first 3.6 whose members can go to 3.7 one by one (etcd's documentation of

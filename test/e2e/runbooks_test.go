@@ -140,6 +140,8 @@ func quotaReached(p *page) {
 	p.look(1, "bootstrap status", "NOSPACE")
 	p.enter(1, p.block("export")+"\n"+p.block("alarm disarm"))
 	p.whole()
+	p.leaveOut("settings --quota-bytes", "the later stories share these members; TestAsTold runs it")
+	p.leaveOut("settings --unset", "no member here has that setting; TestAsTold runs it")
 	p.on(1, "attic prune")
 }
 

@@ -55,6 +55,10 @@ type Symptoms struct {
 	Broken []string
 	// Revision is the highest that a member has.
 	Revision int64
+	// Roomier is a quota above the present one under which the database can grow, such as "4Gi".
+	Roomier string
+	// Harmful says, by etcd's flag, what is wrong with stored settings that shut out the apiserver.
+	Harmful map[string]string
 	// Recovering: a recovery has built the seed, and has not added the members.
 	Recovering bool
 	// Operator: an operator has written the spec.
@@ -129,7 +133,7 @@ func For(s pivot.State, seen Symptoms) []Advice {
 		return l.withoutQuorum()
 	}
 	if out := slices.Concat(l.alarms(), l.silent(), l.stripped(), l.broken(), l.links(), l.proxies(),
-		l.apiservers()); out != nil {
+		l.apiservers(), l.settings()); out != nil {
 		return out
 	}
 	return l.planned()

@@ -116,8 +116,13 @@ func (l *look) alarms() []Advice {
 	if len(l.seen.Alarms) == 0 {
 		return nil
 	}
-	return act("AlarmNoSpace", "", "etcd refuses writes, because its database has reached the quota (alarm NOSPACE).",
+	out := act("AlarmNoSpace", "", "etcd refuses writes, because its database has reached the quota (alarm NOSPACE).",
 		l.etcdctl("Stop whatever writes so much. Then drop old revisions, shrink the database and clear the alarm.",
 			fmt.Sprintf("etcdctl compact --physical --command-timeout 10m %d", l.seen.Revision),
 			direct+"etcdctl defrag --cluster --command-timeout 10m", "etcdctl alarm disarm"))
+	if l.seen.Roomier != "" && l.canRoll() {
+		out[0].Ways = append(out[0].Ways, l.set("If the quota is too low for the data, raise it, which also clears "+
+			"the alarm.", "--quota-bytes "+l.seen.Roomier))
+	}
+	return out
 }

@@ -81,7 +81,8 @@ func (r *rig) etcd(t *testing.T) *clientv3.Client {
 func (r *rig) settled(version string) func(*wire.Observation) bool {
 	return func(o *wire.Observation) bool {
 		s := o.SlotOf(wire.SlotSeed)
-		return serving(wire.SlotSeed)(o) && s.Etcd.Version == version && s.Outdated == "" && !s.CanRollBack
+		return serving(wire.SlotSeed)(o) && s.Etcd.Version == version && s.Outdated == "" && !s.CanRollBack &&
+			!s.OnTrial
 	}
 }
 

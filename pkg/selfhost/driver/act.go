@@ -175,7 +175,7 @@ func (d *Driver) updateMember(ctx context.Context, v *View, act wire.Act, want w
 
 func (d *Driver) start(ctx context.Context, v *View, act wire.Act, step pivot.Step) error {
 	req := wire.StartRequest{Act: act, Slot: wire.Slot(step.Slot), MemberID: wire.ID(step.ID),
-		ClusterID: v.Epoch.ClusterID}
+		ClusterID: v.Epoch.ClusterID, Settings: v.saferSettings()}
 	nv := v.Node(step.Node)
 	if nv == nil || nv.Obs == nil {
 		return fmt.Errorf("%s does not answer", step.Node)

@@ -102,6 +102,7 @@ func (d *Driver) fillNode(v *View, nv *NodeView, want *wire.Spec) pivot.Node {
 			// an older agent cannot keep them: written again it would be the same
 			stored.Backup, stored.Image = v.Spec.Backup, v.Spec.Image
 		}
+		stored.Replaced = want.Replaced // it changes only with something else, and an older agent drops it
 		n.SpecCurrent = tri(stored.Same(*want))
 	} else {
 		n.SpecCurrent = pivot.No
@@ -156,6 +157,7 @@ func fillSlot(v *View, sl wire.SlotStatus) pivot.Slot {
 		PeerUp: tri(sl.Process.PeerUp), Reading: sl.Reading, Assigned: pivot.MemberID(sl.Assigned), Parked: sl.Parked,
 		LateRestarted: sl.LateRestarts > 0, Args: applyArgs(sl.Process.Args)}
 	out.Gone, out.Outdated, out.RollFailed, out.CanRollBack = sl.Gone, sl.Outdated, sl.RollFailed, sl.CanRollBack
+	out.OnTrial, out.Harms, out.Cramped = sl.OnTrial, sl.Harms, sl.Cramped
 	out.Failing = sl.Process.Deaths >= failingDeaths
 	if sl.Etcd != nil {
 		out.Version, out.Storage, out.Learner = sl.Etcd.Version, sl.Etcd.StorageVersion, sl.Etcd.Learner

@@ -24,6 +24,10 @@ func symptoms(v *driver.View, quorum bool) advice.Symptoms {
 	s := advice.Symptoms{Quorum: quorum, Majority: v.Majority, Alarms: Alarms(v), Nodes: map[string]advice.Node{}}
 	if v.Spec != nil {
 		s.Recovering, s.Operator = v.Spec.Grow && v.Spec.Target == wire.TargetSeed, v.Spec.Source != nil
+		s.Roomier, s.Harmful = roomier(v), map[string]string{}
+		for _, p := range v.Spec.Settings.Harmful() {
+			s.Harmful[p.Flag] = p.Found(p.Flag)
+		}
 	}
 	for _, n := range v.Nodes {
 		s.Nodes[n.Ref.Name] = nodeSymptoms(n, v.Epoch.Number)
@@ -35,6 +39,11 @@ func symptoms(v *driver.View, quorum bool) advice.Symptoms {
 		s.Revision = max(s.Revision, e.Revision)
 	}
 	return s
+}
+
+// roomier is twice the quota or the database, in whole GiB, and at least etcd's default.
+func roomier(v *driver.View) string {
+	return wire.Quantity(max(2*v.Spec.Settings.Quota(), 2*v.LargestDB(), wire.DefaultQuota) >> 30 << 30)
 }
 
 func nodeSymptoms(n driver.NodeView, epoch uint64) advice.Node {

@@ -66,7 +66,7 @@ var (
 	RPCSlotRoll = post[SlotRequest, Reply](PathSlotRoll, Drivers, SlowDeadline,
 		"Restarts the node's member with the version and settings of the stored spec.")
 	RPCSlotRollBack = post[SlotRequest, Reply](PathSlotRollBack, Drivers, SlowDeadline,
-		"Restarts a member that never served after a roll with what it ran before.")
+		"Restarts a member that does not serve after a roll, or refuses writes, with what it ran before.")
 	RPCPreflight = post[PreflightRequest, PreflightReply](PathPreflight, Drivers, SlowDeadline,
 		"Compares the membership in the member's own database with the list that the leader serves.")
 	RPCHash = post[HashRequest, HashReply](PathHash, Drivers, LongestHash,

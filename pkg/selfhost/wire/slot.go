@@ -14,6 +14,8 @@ type StartRequest struct {
 	InitialCluster string `json:"initialCluster,omitempty"`
 	// NeedsBytes is how much free disk space a new member needs. 0 means unknown.
 	NeedsBytes int64 `json:"needsBytes,omitempty"`
+	// Settings stand in for those of the stored spec, if these would harm the cluster.
+	Settings *Settings `json:"settings,omitempty"`
 }
 
 // SlotRequest stops, restarts or retires the node's seed or member.
@@ -103,8 +105,15 @@ type SlotStatus struct {
 	// RollFailed says why the last restart with the stored spec's version and settings was rolled
 	// back. A different spec clears it.
 	RollFailed string `json:"rollFailed,omitempty"`
-	// CanRollBack: the member has not served since its last such restart, and the agent still knows
-	// what it ran before.
+	// OnTrial: the member has not taken a write since its last such restart. Harms is etcd's answer
+	// if it has refused one that it took before.
+	OnTrial bool   `json:"onTrial,omitempty"`
+	Harms   string `json:"harms,omitempty"`
+	// Cramped: the alarm NOSPACE is on, the database has reached the quota that this restart gave the
+	// member, and it fits the one before.
+	Cramped bool `json:"cramped,omitempty"`
+	// CanRollBack: the member has not served since its last such restart, or Harms, and the agent
+	// still knows what it ran before.
 	CanRollBack  bool        `json:"canRollBack,omitempty"`
 	Wanted       bool        `json:"wanted"` // the agent keeps it running
 	Parked       bool        `json:"parked"`

@@ -62,6 +62,7 @@ func (p *person) oneNode() {
 	p.loss = lossOn(p.t, p.Start())
 	p.agentsDown()
 	p.alarms()
+	p.harmfulSetting()
 
 	rig.Must(p.t, p.Nodes[2].Kill("all"))
 	hog, err := net.Listen("tcp", p.Nodes[2].Ref.HostPort(2380))
@@ -124,12 +125,31 @@ func (p *person) alarms() {
 	}
 	p.status("AlarmNoSpace", "disarm").do()
 	p.well(3)
+	set(pb.AlarmRequest_ACTIVATE, pb.AlarmType_NOSPACE)
+	p.status("AlarmNoSpace", "--quota-bytes 4Gi").do()
+	p.well(3)
 	set(pb.AlarmRequest_ACTIVATE, pb.AlarmType_CORRUPT)
 	if r := p.status("AlarmCorrupt", "cp-2").do(); strings.Count(r.Stdout, ":2379") != 3 {
 		p.t.Errorf("not every member's hash: %s", r)
 	}
 	set(pb.AlarmRequest_DEACTIVATE, pb.AlarmType_CORRUPT)
 	p.well(3)
+}
+
+// harmfulSetting has reached one member, as under a release that took any value.
+func (p *person) harmfulSetting() {
+	const arg = "--max-request-bytes=1000"
+	p.driving(nil, func(d *driver.Driver) error {
+		return d.Store(p.ctx, "test", func(s *wire.Spec) { s.Settings.Extra = []string{arg} })
+	})
+	if r := p.shell(p.on(0, "pivot")); r.Code != 3 || !strings.Contains(r.Stderr, "max-request-bytes") {
+		p.t.Errorf("the agents do not refuse it: %s", r)
+	}
+	p.whileOff(2, `sed -i 's/"--logger=zap"/"`+arg+`", &/' state/slots.json`)
+	p.status("HarmfulSettings", "--unset max-request-bytes").do()
+	p.well(3)
+	_, err := p.Client(2, p.Nodes[2].Ref.HostPort(2379)).Put(p.ctx, "/large", strings.Repeat("x", 2000))
+	rig.Must(p.t, err)
 }
 
 func (p *person) directories() {

@@ -1,6 +1,6 @@
 // Package local is this node's own etcd as its agent sees it: a client of its ports, its stopped
 // directory and its database, how far its log got, and which other etcds the node could run.
-// It starts and changes nothing.
+// It starts nothing, and changes no key.
 package local
 
 import (

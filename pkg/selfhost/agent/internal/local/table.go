@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/agent/internal/state"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/member"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/staticpod"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/version"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
@@ -137,9 +138,12 @@ func (e *Table) Wants(ctx context.Context, spec wire.Spec, slot wire.Slot) (Etcd
 }
 
 // takes asks the etcd whether it knows every argument. One in an image cannot be
-// asked before it runs; where it does not, it ends, and is rolled back.
+// asked before it runs, so its version speaks for it.
 func (e *Table) takes(ctx context.Context, run Etcd, args []string) error {
 	if run.Image != "" {
+		if p := wire.SettingsOf(args).NotTakenBy(version.MinorOf(run.Version)); p != nil {
+			return &Missing{fmt.Sprintf("%s: %s", run, p.Found("--"+p.Flag))}
+		}
 		return nil
 	}
 	if run.Binary == "" {

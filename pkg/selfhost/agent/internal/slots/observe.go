@@ -49,8 +49,9 @@ func (sl *Slots) Observe(ctx context.Context, slot wire.Slot) wire.SlotStatus {
 	} else {
 		sl.observeRunning(ctx, &s)
 		s.Outdated = sl.outdated(spec, slot, r, s)
+		sl.observeTrial(sl.State.Slot(slot), &s)
 	}
-	s.CanRollBack = r.Former != nil && r.Restart == nil && s.Process.State != wire.ProcServing
+	s.CanRollBack = r.Former != nil && r.Restart == nil && (s.Process.State != wire.ProcServing || s.Harms != "")
 	return s
 }
 

@@ -116,6 +116,9 @@ func (sl *Slots) UnfitToRoll(ctx context.Context, o *wire.Observation) {
 			if from, err := sl.runningVersion(ctx, r, s.Etcd); err == nil {
 				why = local.TooFar(from, e.Version)
 			}
+			if why == "" && s.Slot == wire.SlotMember && s.Outdated != "" {
+				why = impossible(o.Spec, r, s.Etcd)
+			}
 		}
 		if why == "" {
 			continue // to be rolled, or still being asked, which is among the problems

@@ -23,6 +23,7 @@ func (sl *Slots) Record(ctx context.Context) error {
 		}
 		err = errors.Join(err, sl.recordSlot(slot), sl.recordDisk(slot), sl.served(ctx, slot))
 		sl.mu[slot].Unlock()
+		sl.beginTry(slot)
 	}
 	return err
 }

@@ -17,6 +17,8 @@ import (
 // runs so already. What ran before is kept, durably before the signal, until the
 // member has served again; an agent that dies in between finishes the same
 // restart. It returns when the new process was started. Refusals change nothing.
+// Where the old etcd has to take a snapshot first, this restart is for that, and
+// the member stays outdated until the next call.
 func (sl *Slots) Roll(_ context.Context, in wire.SlotRequest) (wire.Reply, error) {
 	what := fmt.Sprintf("roll %s, member %s", in.Slot, in.MemberID)
 	return wire.Done(), sl.Act(in.Act, "RollMember", what, func(ctx context.Context) error {
@@ -58,8 +60,15 @@ func (sl *Slots) roll(ctx context.Context, in wire.SlotRequest) error {
 	if p.State != wire.ProcDown && r.Run.Same(next.Run) && runsAs(p.PID, next) && !otherVersion(spec, st) {
 		return nil
 	}
-	if err := sl.mayFollow(ctx, in.Slot, r, st, e); err != nil {
+	if why := impossible(spec, r, st); why != "" {
+		return sl.Identity.Refusal("ImpossibleSettings", why, "other settings", "")
+	}
+	first, err := sl.before(ctx, in.Slot, r, st, e)
+	if err != nil {
 		return err
+	}
+	if next.Trial = trialOf(r.Run, next.Run, st); first != nil {
+		next.Run, next.Trial = *first, state.Trial{Snapshot: true}
 	}
 	if err := sl.Runtime.Can(process.Name(in.Slot), sl.argv(in.Slot, next)); err != nil {
 		return err
@@ -75,6 +84,19 @@ func (sl *Slots) roll(ctx context.Context, in wire.SlotRequest) error {
 		return err
 	}
 	return sl.finishRestart(in.Slot)
+}
+
+// before refuses an etcd that cannot follow the slot's, or says what has to run first.
+func (sl *Slots) before(ctx context.Context, slot wire.Slot, r state.Slot, st *wire.EtcdStatus,
+	e local.Etcd) (*state.Run, error) {
+	if err := sl.mayFollow(ctx, slot, r, st, e); err != nil {
+		return nil, err
+	}
+	from, err := sl.runningVersion(ctx, r, st)
+	if err != nil {
+		return nil, err
+	}
+	return sl.snapshotRun(slot, r, from, e)
 }
 
 // unfitEtcd names the etcd of the spec that cannot be run here; another error is
@@ -114,7 +136,7 @@ func (sl *Slots) mayFollow(ctx context.Context, slot wire.Slot, r state.Slot, st
 }
 
 // mayOpen reads from the slot's stopped directory which etcd it is written for,
-// and refuses one that is more than a minor away, or older.
+// and refuses one that is more than a minor away, older, or would end on its log.
 func (sl *Slots) mayOpen(slot wire.Slot, e local.Etcd) error {
 	v, err := local.DirVersion(sl.Identity.SlotDir(slot))
 	if err != nil {
@@ -123,7 +145,14 @@ func (sl *Slots) mayOpen(slot wire.Slot, e local.Etcd) error {
 	if why := local.TooFar(v, e.Version); why != "" {
 		return sl.Identity.Refusal("EtcdUnfit", why, "one minor at a time", "field case U3")
 	}
-	return sl.notNewer(v, e)
+	if err := sl.notNewer(v, e); err != nil {
+		return err
+	}
+	o, err := sl.obstacle(slot, v, e)
+	if o != nil {
+		return sl.snapshotDue(o, e)
+	}
+	return err
 }
 
 func (sl *Slots) notNewer(written string, e local.Etcd) error {
@@ -153,8 +182,8 @@ func (sl *Slots) runningVersion(ctx context.Context, r state.Slot, st *wire.Etcd
 }
 
 // RollBack restarts the slot's etcd with what it ran before a roll after
-// which it never served, and records why. It returns when that was started. A
-// crash in between leaves the one or the other running, never none.
+// which it never served or refuses writes, and records why. It returns when that was
+// started. A crash in between leaves the one or the other running, never none.
 func (sl *Slots) RollBack(_ context.Context, in wire.SlotRequest) (wire.Reply, error) {
 	what := fmt.Sprintf("roll %s back, member %s", in.Slot, in.MemberID)
 	return wire.Done(), sl.Act(in.Act, "RollBackMember", what, func(ctx context.Context) error {
@@ -173,37 +202,52 @@ func (sl *Slots) rollBack(ctx context.Context, in wire.SlotRequest) error {
 		return err
 	}
 	_, spec, _ := sl.State.View()
+	p, err := sl.Runtime.Process(process.Name(in.Slot))
+	if err != nil {
+		return err
+	}
+	st, serves := sl.Clients[in.Slot].Look(ctx)
+	harms := r.Trial.Harm != "" || cramped(r, st)
+	if r.Former == nil && cramped(r, st) { // it has passed its trial, and only the quota goes back
+		roomier := r.With(wire.FlagQuota, r.Trial.Quota)
+		r.Former = &roomier
+	}
 	nothing := func(found string) error {
 		return sl.Identity.Refusal("NothingToRollBack", found,
-			"an upgrade or new settings after which the member has not served", "")
+			"an upgrade or new settings after which the member has not served, or refuses writes", "")
 	}
 	switch {
 	case r.Former == nil || spec == nil:
 		return nothing("no upgrade of this node's " + string(in.Slot) + " is under way")
 	case !r.Wanted:
 		return nothing("this node's " + string(in.Slot) + " is not to run")
-	}
-	p, err := sl.Runtime.Process(process.Name(in.Slot))
-	if err != nil {
-		return err
-	}
-	if _, err := sl.Clients[in.Slot].Status(ctx); err == nil && p.State != wire.ProcDown && r.Restart == nil &&
-		runsAs(p.PID, r) {
+	case serves && !harms && p.State != wire.ProcDown && r.Restart == nil && runsAs(p.PID, r):
 		return nothing("the member serves")
-	}
-	if err := sl.end(in.Slot); err != nil {
-		return errors.Join(err, sl.Runtime.Start(process.Name(in.Slot), sl.argv(in.Slot, r)))
-	}
-	if err := sl.mayGoBack(ctx, in.Slot, r); err != nil {
-		return errors.Join(err, sl.Runtime.Start(process.Name(in.Slot), sl.argv(in.Slot, r)))
 	}
 	next := r
 	next.Run, next.Former, next.Restart = *r.Former, nil, nil
+	next.Trial = state.Trial{Disarm: harms && !r.Trial.Alarmed}
 	next.RollFailed = &state.RollFailure{Asked: asked(*spec), Why: failure(in.Reason, p)}
-	if err := sl.State.SetSlot(in.Slot, next); err != nil {
+	if err := sl.goBack(ctx, in.Slot, r, next); err != nil {
 		return errors.Join(err, sl.Runtime.Start(process.Name(in.Slot), sl.argv(in.Slot, r)))
 	}
 	return sl.Runtime.Start(process.Name(in.Slot), sl.argv(in.Slot, next))
+}
+
+// goBack ends the slot's process and records next, if its etcd can open the directory.
+func (sl *Slots) goBack(ctx context.Context, slot wire.Slot, r, next state.Slot) error {
+	if err := sl.end(slot); err != nil {
+		return err
+	}
+	err := sl.mayGoBack(ctx, slot, r)
+	switch {
+	case err == nil:
+		return sl.State.SetSlot(slot, next)
+	case r.Trial.Harm != "" && errors.As(err, new(*wire.Refusal)):
+		r.Former = nil // or a member that at least serves reads would be stopped again and again
+		return errors.Join(err, sl.State.SetSlot(slot, r))
+	}
+	return err
 }
 
 // mayGoBack: an etcd that served while nobody looked may have written the
@@ -250,7 +294,7 @@ func rollFailed(spec *wire.Spec, r state.Slot) string {
 // to: from then on no crash ever falls back to it. Caller holds the slot.
 func (sl *Slots) served(ctx context.Context, slot wire.Slot) error {
 	r := sl.State.Slot(slot)
-	if r.Former == nil || r.Restart != nil || !r.Wanted {
+	if r.Former == nil || r.Restart != nil || !r.Wanted || r.Trial.KeepsFormer() {
 		return nil
 	}
 	p, err := sl.Runtime.Process(process.Name(slot))

@@ -49,6 +49,8 @@ type Slots struct {
 	classes  *local.Classes
 	// diskOf is the process under which a slot's filesystem was last recorded.
 	diskOf map[wire.Slot]int
+	// trying is held during a trial write.
+	trying sync.Mutex
 	// work goes on after its call was answered.
 	work sync.WaitGroup
 }

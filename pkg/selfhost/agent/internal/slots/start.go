@@ -136,6 +136,9 @@ func (sl *Slots) checkDirectory(ctx context.Context, in wire.StartRequest, r *st
 // (I9): if the spec's etcd cannot run on it, the etcd that ran on it last does.
 func (sl *Slots) render(ctx context.Context, spec wire.Spec, epoch wire.Epoch, in wire.StartRequest,
 	r *state.Slot) error {
+	if in.Settings != nil {
+		spec.Settings = *in.Settings
+	}
 	e, args, err := sl.Etcds.Wants(ctx, spec, in.Slot)
 	if err != nil {
 		err = sl.unfitEtcd(err)
@@ -160,7 +163,7 @@ func (sl *Slots) render(ctx context.Context, spec wire.Spec, epoch wire.Epoch, i
 				"field case M13")
 		}
 	}
-	r.Run = e.Run(args)
+	r.Run, r.Trial = e.Run(args), state.Trial{}
 	return nil
 }
 

@@ -63,10 +63,11 @@ type Slot struct {
 	// LateRestarts counts restart-late steps begun; Restart is the one under way.
 	LateRestarts int      `json:"lateRestarts,omitempty"`
 	Restart      *Restart `json:"restart,omitempty"`
-	// Former is what ran before a roll, until the member has served since: a later
+	// Former is what ran before a roll, until the member has passed its Trial: a later
 	// crash never falls back to it. RollFailed is why the last roll was undone.
 	Former     *Run         `json:"former,omitempty"`
 	RollFailed *RollFailure `json:"rollFailed,omitempty"`
+	Trial      Trial        `json:"trial,omitzero"`
 	// Disk is where the recorded log lies; nil: not known.
 	Disk *datadir.Disk `json:"disk,omitempty"`
 	// Held is why the slot was stopped for an epoch, and what it was before. Outdone
@@ -90,6 +91,26 @@ type Image struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
 }
+
+// Trial is what a member has yet to show after its last roll, and what it is judged by.
+type Trial struct {
+	// Snapshot: it runs its old etcd once more to take one, and the roll itself is still to come.
+	Snapshot bool `json:"snapshot,omitempty"`
+	// Disarm: it has more room than before, and is to clear the alarm NOSPACE.
+	Disarm bool `json:"disarm,omitempty"`
+	// Write: it is to take one. Harm is what it answered instead.
+	Write bool   `json:"write,omitempty"`
+	Harm  string `json:"harm,omitempty"`
+	// Quota is the one before the roll, and Alarmed says that NOSPACE was on then.
+	Quota   int64 `json:"quota,omitempty"`
+	Alarmed bool  `json:"alarmed,omitempty"`
+}
+
+// Open says whether the agent has something to ask of the member.
+func (t Trial) Open() bool { return t.Write || t.Disarm }
+
+// KeepsFormer says whether the member may have to go back although it serves.
+func (t Trial) KeepsFormer() bool { return t.Write || t.Harm != "" || t.Snapshot }
 
 // RollFailure is a roll that was rolled back.
 type RollFailure struct {

@@ -1,7 +1,10 @@
 package state
 
 import (
+	"fmt"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/member"
 )
@@ -17,4 +20,12 @@ func (r Run) Same(o Run) bool {
 		return m
 	}
 	return r.Binary == o.Binary && r.Image == o.Image && maps.Equal(flags(r.Args), flags(o.Args))
+}
+
+// With returns the same run with another value for one flag.
+func (r Run) With(flag string, value int64) Run {
+	prefix := "--" + flag + "="
+	others := slices.DeleteFunc(slices.Clone(r.Args), func(arg string) bool { return strings.HasPrefix(arg, prefix) })
+	r.Args = append(others, fmt.Sprint(prefix, value))
+	return r
 }
