@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
@@ -175,8 +177,9 @@ func Run(ctx context.Context, cfg Config) error {
 
 func managerOptions(cfg Config, scheme *runtime.Scheme) ctrl.Options {
 	return ctrl.Options{
-		Scheme:  scheme,
-		Metrics: server.Options{BindAddress: cfg.MetricsAddress},
+		Scheme:         scheme,
+		MapperProvider: watchedKinds,
+		Metrics:        server.Options{BindAddress: cfg.MetricsAddress},
 		// Losing a manager's own election ends the process; see elect.
 		LeaderElection: false,
 		// An API without our CRD, or away, is waited for; the default gives up.
@@ -186,6 +189,15 @@ func managerOptions(cfg Config, scheme *runtime.Scheme) ctrl.Options {
 				&v1alpha1.EtcdCluster{}: {Namespaces: map[string]cache.Config{cfg.Namespace: {}}},
 			}},
 	}
+}
+
+// watchedKinds spares the manager a discovery, whose failure would end an operator that starts while the API is away
+// (controller-runtime 0.25, pkg/cache/cache.go, defaultOpts).
+func watchedKinds(*rest.Config, *http.Client) (meta.RESTMapper, error) {
+	m := meta.NewDefaultRESTMapper(nil)
+	m.Add(v1alpha1.GroupVersion.WithKind("EtcdCluster"), meta.RESTScopeNamespace)
+	m.Add(corev1.SchemeGroupVersion.WithKind("Node"), meta.RESTScopeRoot)
+	return m, nil
 }
 
 // watch makes every change that may matter a turn. All objects are one request:

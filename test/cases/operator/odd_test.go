@@ -28,6 +28,7 @@ func TestOddNodes(t *testing.T) {
 	d.play(ctx, []scene{
 		{"the only member's Node is deleted", onlyNodeDeleted},
 		{"good nodes stand behind odd ones", behindOddNodes},
+		{"a node dies while it joins", diesAsALearner},
 		{"tools know when it is done", toolsWait},
 	})
 	d.end(ctx, 20)
@@ -65,6 +66,20 @@ func behindOddNodes(_ context.Context, d *day) {
 		len(d.events("TakeGrant")) > 0 {
 		d.t.Errorf("not one Event for each of two promotions: %v after %d", got, before)
 	}
+}
+
+// A voter that is paused keeps the learners from their votes until one of their nodes is gone.
+func diesAsALearner(ctx context.Context, d *day) {
+	was := d.seen(ctx)
+	d.k.AddNodes(0, 1)
+	_, resume := d.paused(ctx, d.runs(3))
+	d.k.Patch("etcd", `{"spec":{"size":5}}`)
+	d.Eventually(slow, "a learner on cp-3", func() (bool, string) { return d.ids(ctx)["cp-3"] != 0, "none" })
+	rig.Must(d.t, d.Nodes[2].Kill("agent"))
+	rig.Must(d.t, d.Nodes[2].Kill("all"))
+	resume()
+	d.condition(v1alpha1.ConditionDegraded, "True", "NotEnoughNodes", "cp-3 is passed over: nothing listens")
+	d.keeps(ctx, was)
 }
 
 // computes asserts what Flux and Helm make of an object now.

@@ -7,13 +7,14 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -26,7 +27,6 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/operator"
-	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/pki"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 	"github.com/etcd-selfhost/etcd-selfhost/test/rig"
 )
@@ -38,13 +38,21 @@ func TestAPIIsThePatient(t *testing.T) {
 	d.play(ctx, []scene{
 		{"a webhook's service is dead", deadWebhook},
 		{"a webhook hangs", hangingWebhook},
-		{"the operator has lost its rights", rightsLost},
-		{"its certificate has expired", certificateExpired},
-		{"a webhook keeps a new certificate out of the Secret", secretRefused},
 		{"an older operator holds the Lease", olderOperator},
 	})
 	d.end(ctx, 20)
 	readOnly(ctx, d)
+}
+
+func TestOperatorShutOut(t *testing.T) {
+	t.Parallel()
+	ctx := rig.Context(t, 20*time.Minute)
+	pacedDay(t, rig.Up(t, 1), 1, 1, quietPace).play(ctx, []scene{
+		{"the operator has lost its rights", rightsLost},
+		{"its certificate has expired", certificateExpired},
+		{"a webhook keeps a new certificate out of the Secret", secretRefused},
+		{"the API's certificate has expired", apiCertificateExpired},
+	})
 }
 
 func get(url string) string {
@@ -133,20 +141,43 @@ func rightsLost(_ context.Context, d *day) {
 	d.installAgain()
 }
 
+// ending is the certificate dir/name.crt, signed anew with another end and common name.
+func (d *day) ending(dir, name, commonName string, end time.Time) []byte {
+	load := func(name string) tls.Certificate {
+		pair, err := tls.LoadX509KeyPair(filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"))
+		rig.Must(d.t, err)
+		return pair
+	}
+	ca, c := load("ca"), load(name).Leaf
+	c.RawSubject, c.Subject.CommonName, c.NotAfter = nil, commonName, end
+	der, err := x509.CreateCertificate(rand.Reader, c, ca.Leaf, c.PublicKey, ca.PrivateKey)
+	rig.Must(d.t, err)
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+}
+
 // certificateUntil puts an operator's certificate with this end into the Secret. No operator may run.
 func (d *day) certificateUntil(end time.Time) {
 	dir := d.Nodes[0].PKIDir()
-	ca, err := tls.LoadX509KeyPair(pki.CertFile(dir, pki.CA), pki.KeyFile(dir, pki.CA))
-	rig.Must(d.t, err)
-	own, err := tls.LoadX509KeyPair(pki.CertFile(dir, pki.Driver), pki.KeyFile(dir, pki.Driver))
-	rig.Must(d.t, err)
-	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{NotBefore: ca.Leaf.NotBefore, NotAfter: end,
-		Subject:     pkix.Name{CommonName: wire.OperatorName, Organization: []string{pki.OrgDrivers}},
-		ExtKeyUsage: own.Leaf.ExtKeyUsage}, ca.Leaf, own.Leaf.PublicKey, ca.PrivateKey)
-	rig.Must(d.t, err)
 	d.k.Identity(dir)
 	d.kubectl("-n", "kube-system", "patch", "secret", operator.DefaultSecret, "-p", `{"data":{"tls.crt":"`+
-		base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))+`"}}`)
+		base64.StdEncoding.EncodeToString(d.ending(dir, "driver", wire.OperatorName, end))+`"}}`)
+}
+
+// An operator that starts meanwhile waits, and takes over afterwards.
+func apiCertificateExpired(ctx context.Context, d *day) {
+	serveUntil := func(end time.Time) {
+		d.k.Kill()
+		rig.Must(d.t, os.WriteFile(filepath.Join(d.k.Dir, "server.crt"), d.ending(d.k.Dir, "server", "api", end), 0o600))
+		rig.Must(d.t, d.k.Start())
+	}
+	serveUntil(time.Now().Add(-time.Minute))
+	late := d.k.StartOperator(5, d.kubeconfig)
+	d.hindered("500", operator.ReasonReadsRefused, "", "certificate has expired")
+	d.op.Stop(d.t)
+	d.op = late
+	serveUntil(time.Now().Add(time.Hour))
+	rig.Must(d.t, d.k.AwaitReady(ctx))
+	d.keeps(ctx, d.seen(ctx))
 }
 
 // The cluster was switched off for a weekend.

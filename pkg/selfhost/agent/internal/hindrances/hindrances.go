@@ -39,7 +39,7 @@ func (b *Board) Post(_ context.Context, in wire.HindranceRequest) (wire.Reply, e
 }
 
 // Closed looks at a connection that has ended. An operator whose certificate has expired gets no further than the
-// handshake, whose error a second call returns again (Go 1.25, crypto/tls/conn.go, handshakeErr).
+// handshake, whose error a second call returns again (Go 1.26, crypto/tls/conn.go, handshakeErr).
 func (b *Board) Closed(c *tls.Conn) {
 	var bad *tls.CertificateVerificationError
 	if !errors.As(c.Handshake(), &bad) || len(bad.UnverifiedCertificates) == 0 {
