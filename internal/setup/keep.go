@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -65,23 +66,40 @@ func (f *From) before(ctx context.Context) (b *wire.Backup, said string, err err
 		b = &wire.Backup{}
 		if ok && json.Unmarshal(set.Backup, b) == nil && b.On() && b.Check() == nil {
 			b.URL = f.URL // as this machine reaches it
-			return b, "as before: " + backupText(b), nil
+			readers, err := f.readers(b)
+			return b, "as before: " + backupText(b) + readers, err
 		}
 	}
 	b = &wire.Backup{URL: f.URL}
-	if f.Seen.Encrypted { // never in the clear, beside what was not
-		for _, k := range f.Keys {
-			if r := recipientOf(k); r != "" {
-				b.Encryption.Recipients = append(b.Encryption.Recipients, r)
-			}
-		}
-		if len(b.Encryption.Recipients) == 0 {
-			return nil, "", errors.New("the archive is encrypted, and it is not known for which keys; name a key " +
-				"that opens it with --age-key FILE, or begin without an archive: --no-archive")
-		}
+	if _, err := f.readers(b); err != nil {
+		return nil, "", err
 	}
 	return b, "the archive does not say which settings the old cluster had, so: " + backupText(b) +
 		"; `bootstrap archive set` changes that", nil
+}
+
+// readers keeps an encrypted archive encrypted, and names each recipient whose key was not given. Whoever may write
+// to the archive can change the settings in it.
+func (f *From) readers(b *wire.Backup) (said string, err error) {
+	var own []string
+	for _, k := range f.Keys {
+		if r := recipientOf(k); r != "" {
+			own = append(own, r)
+		}
+	}
+	if f.Seen.Encrypted && len(b.Encryption.Recipients) == 0 {
+		if b.Encryption.Recipients = own; own == nil {
+			return "", errors.New("the archive is encrypted, and it is not known for which keys; name a key " +
+				"that opens it with --age-key FILE, or begin without an archive: --no-archive")
+		}
+		return "\n  the archive's settings name no key, though its data is encrypted; your key is used", nil
+	}
+	for _, r := range b.Encryption.Recipients {
+		if !slices.Contains(own, r) {
+			said += "\n  check that you know this other key, which can read the archive too: " + text.Plain(r)
+		}
+	}
+	return said, nil
 }
 
 // recipientOf is the public half of an age key; "" where it tells none.

@@ -1,8 +1,12 @@
 package setup
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"filippo.io/age"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
@@ -18,5 +22,23 @@ func TestBackupText(t *testing.T) {
 		if got := backupText(&b); got != want {
 			t.Errorf("%q, expected %q", got, want)
 		}
+	}
+}
+
+// Whoever may write to the archive takes the recipients out of its settings, or adds one.
+func TestForgedRecipients(t *testing.T) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, own := &From{Keys: []age.Identity{key}}, key.Recipient().String()
+	f.Seen.Encrypted = true
+	var b wire.Backup
+	if _, err := f.readers(&b); err != nil || !slices.Equal(b.Encryption.Recipients, []string{own}) {
+		t.Errorf("encrypted to %q: %v", b.Encryption.Recipients, err)
+	}
+	b.Encryption.Recipients = []string{own, "age1other"}
+	if said, _ := f.readers(&b); !strings.Contains(said, "age1other") || strings.Contains(said, own) {
+		t.Errorf("it says %q", said)
 	}
 }
