@@ -45,6 +45,10 @@ func (i *Installer) apply(ctx context.Context, o *unstructured.Unstructured) err
 			return false, "", err
 		}
 		after, err := i.send(ctx, o, false)
+		if err == nil && before == nil && o.GetKind() == "EtcdCluster" {
+			// A creation drops the default status and the next write stores it, which a later run would call a change.
+			after, err = i.send(ctx, o, false)
+		}
 		if apierrors.IsNotFound(err) {
 			return false, "not served yet", nil // its definition was just made
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/operator"
+	"github.com/etcd-selfhost/etcd-selfhost/pkg/pivot"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 	"github.com/etcd-selfhost/etcd-selfhost/test/rig"
 )
@@ -74,7 +75,9 @@ func diesAsALearner(ctx context.Context, d *day) {
 	d.k.AddNodes(0, 1)
 	_, resume := d.paused(ctx, d.runs(3))
 	d.k.Patch("etcd", `{"spec":{"size":5}}`)
-	d.Eventually(slow, "a learner on cp-3", func() (bool, string) { return d.ids(ctx)["cp-3"] != 0, "none" })
+	d.Eventually(slow, "a learner on cp-3", func() (bool, string) {
+		return d.Look(ctx).State.MemberOn("cp-3", pivot.MemberSlot) != nil, "none"
+	})
 	rig.Must(d.t, d.Nodes[2].Kill("agent"))
 	rig.Must(d.t, d.Nodes[2].Kill("all"))
 	resume()
