@@ -30,6 +30,7 @@ func (o *Operator) announce(ctx context.Context) {
 			return
 		case <-tick:
 		}
+		_ = o.save(ctx) // the next leader needs it; a failure is a hindrance
 		h := o.hindrances.worst()
 		gauge(o.works(), h)
 		switch {

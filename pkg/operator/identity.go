@@ -46,12 +46,13 @@ func (o *Operator) pems(ctx context.Context) (ca, cert, key []byte, from string,
 		ca, cert, key = read("ca.crt"), read("driver.crt"), read("driver.key")
 		return ca, cert, key, dir, err
 	}
+	u := o.unsaved.Load() // before the Secret is read, since it may be saved meanwhile
 	var s corev1.Secret
 	from = "Secret " + o.cfg.Namespace + "/" + o.cfg.Secret
 	if err := o.api.Get(ctx, types.NamespacedName{Namespace: o.cfg.Namespace, Name: o.cfg.Secret}, &s); err != nil {
 		return nil, nil, nil, from, fmt.Errorf("%s: %w", from, err)
 	}
-	if u := o.unsaved.Load(); u != nil && bytes.Equal(u.replaces, s.Data["tls.crt"]) {
+	if u != nil && bytes.Equal(u.replaces, s.Data["tls.crt"]) {
 		return s.Data["ca.crt"], u.cert, u.key, from, nil
 	}
 	return s.Data["ca.crt"], s.Data["tls.crt"], s.Data["tls.key"], from, nil
@@ -61,13 +62,23 @@ func (o *Operator) pems(ctx context.Context) (ca, cert, key []byte, from string,
 // one that it replaces, so that a webhook does not end the operator within a day.
 type unsaved struct{ replaces, cert, key []byte }
 
-// save puts a renewed certificate into the Secret, as it was read.
-func (o *Operator) save(ctx context.Context, s *corev1.Secret, cert, key []byte) error {
-	o.unsaved.Store(&unsaved{s.Data["tls.crt"], cert, key})
-	s.Data["tls.crt"], s.Data["tls.key"] = cert, key
-	err := o.api.Update(ctx, s)
+// save puts an unsaved certificate into the Secret, unless somebody else has put a new one there.
+func (o *Operator) save(ctx context.Context) error {
+	u := o.unsaved.Load()
+	if u == nil {
+		o.hindrances.clear(writingSecret)
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	var s corev1.Secret
+	err := o.api.Get(ctx, types.NamespacedName{Namespace: o.cfg.Namespace, Name: o.cfg.Secret}, &s)
+	if err == nil && bytes.Equal(u.replaces, s.Data["tls.crt"]) {
+		s.Data["tls.crt"], s.Data["tls.key"] = u.cert, u.key
+		err = o.api.Update(ctx, &s) // of the version that was read
+	}
 	if err == nil {
-		o.unsaved.Store(nil)
+		o.unsaved.CompareAndSwap(u, nil)
 	} else {
 		err = fmt.Errorf("the operator's new certificate is only in its memory: %w", err)
 	}

@@ -31,8 +31,7 @@ func (o *Operator) due(id identity) bool {
 	if o.cfg.CertDir != "" || id.leaf == nil || now.Before(o.renewNot) {
 		return false
 	}
-	return id.leaf.NotAfter.Sub(now) < renewBefore || id.leaf.NotAfter.Sub(id.leaf.NotBefore) > longLife ||
-		o.unsaved.Load() != nil
+	return id.leaf.NotAfter.Sub(now) < renewBefore || id.leaf.NotAfter.Sub(id.leaf.NotBefore) > longLife
 }
 
 // renew has an agent sign a key made here and replaces the Secret's certificate,
@@ -85,7 +84,8 @@ func (o *Operator) renewOnce(ctx context.Context, w *world) error {
 	if _, _, err := pki.DriverConfigPEM(s.Data["ca.crt"], cert, key); err != nil {
 		return fmt.Errorf("what the agent signed cannot be used: %w", err)
 	}
-	return o.save(ctx, &s, cert, key)
+	o.unsaved.Store(&unsaved{s.Data["tls.crt"], cert, key})
+	return o.save(ctx)
 }
 
 // signed asks the agents of every object one after the other; not every node

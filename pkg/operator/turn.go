@@ -33,7 +33,7 @@ type world struct {
 // turnAll is one turn over every object; it returns the pause before the next.
 func (o *Operator) turnAll(ctx context.Context) time.Duration {
 	if !o.works() {
-		o.hindrances.clear(readingObjects, havingCertificate, writingSecret, writingStatus)
+		o.hindrances.clear(readingObjects, havingCertificate, writingStatus)
 		if o.yields() { // not before: with the API away nobody leads, and a run goes on
 			o.stopRuns("another operator leads")
 		} else {

@@ -200,6 +200,7 @@ func secretRefused(ctx context.Context, d *day) {
 		return strings.Contains(out, "dead.example.org"), out
 	})
 	d.op = d.k.StartOperator(4, d.kubeconfig)
+	d.hindered("500", operator.ReasonWritesRefused, "dead.example.org", "only in its memory")
 	time.Sleep(time.Until(end)) // the life of the one in the Secret
 	d.keeps(ctx, d.seen(ctx))
 	remove()
