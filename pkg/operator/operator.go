@@ -28,6 +28,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/etcd-selfhost/etcd-selfhost/internal/direct"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
@@ -84,6 +85,7 @@ type Operator struct {
 	events recorder
 	key    string // this process as a driver; its grants end with it
 
+	runEnded   chan event.GenericEvent // asks for a turn
 	hindrances hindrances
 	audience   atomic.Pointer[audience]
 	unsaved    atomic.Pointer[unsaved]
@@ -154,7 +156,8 @@ func Run(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("client of the API: %w", err)
 	}
 	o := &Operator{cfg: cfg, log: cfg.Logger, api: api, key: driver.NewKey(), engines: map[types.UID]*engine{},
-		events: recorder{to: mgr.GetEventRecorder("etcd-selfhost-operator")}}
+		events:   recorder{to: mgr.GetEventRecorder("etcd-selfhost-operator")},
+		runEnded: make(chan event.GenericEvent, 1)}
 	if err := o.watch(mgr); err != nil {
 		return err
 	}
@@ -217,6 +220,7 @@ func (o *Operator) watch(mgr ctrl.Manager) error {
 			builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{},
 				predicate.AnnotationChangedPredicate{}))).
 		Watches(&corev1.Node{}, all, builder.OnlyMetadata, builder.WithPredicates(nodes)).
+		WatchesRawSource(source.Channel(o.runEnded, all)).
 		Complete(reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
 			return reconcile.Result{RequeueAfter: o.turnAll(ctx)}, nil
 		}))

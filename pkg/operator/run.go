@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/pivot"
@@ -167,10 +168,17 @@ func (o *Operator) start(e *engine, c *v1alpha1.EtcdCluster, id identity, want w
 	}
 	d := driver.New(cfg)
 	go func() {
-		defer close(r.done)
-		defer d.Close()
-		defer cancel()
-		_, r.err = d.Run(ctx, want, nil)
+		res, err := d.Run(ctx, want, nil)
+		cancel()
+		d.Close()
+		r.err = err
+		close(r.done)
+		if res.Steps > 0 { // whoever waits for Ready hears of it at once
+			select {
+			case o.runEnded <- event.GenericEvent{Object: object}:
+			default:
+			}
+		}
 	}()
 }
 
