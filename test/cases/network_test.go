@@ -54,6 +54,15 @@ func ownTarget(ctx context.Context, l *rig.Lab, n *lab.Node, what string, is fun
 
 func admitted(t wire.ProxyTargetStatus) bool { return t.Admitted }
 
+// whyPassedOver asks about a node as the operator does before it chooses one.
+func whyPassedOver(ctx context.Context, t *testing.T, l *rig.Lab, i int) string {
+	v, n := l.Led(ctx), l.Nodes[i]
+	d, done, err := l.Nodes[0].Driver("test", driver.Config{})
+	rig.Must(t, err)
+	defer done()
+	return d.WhyUnfit(ctx, v, d.Find(ctx, n.Name, []string{n.Ref.Address}))
+}
+
 // No member is registered behind a firewall, of whichever kind. One that comes later is named before it matters,
 // and clients leave a member that cannot answer its leader.
 func TestFirewalls(t *testing.T) {
@@ -74,6 +83,9 @@ func TestFirewalls(t *testing.T) {
 		}
 		pivotRefused(ctx, t, l, "PeerUnreachable", says)
 		statusSays(t, l, "somebody has to act PeerUnreachable", says)
+		if why := whyPassedOver(ctx, t, l, 2); strings.Contains(says, "cp-1") && !strings.Contains(why, says) {
+			t.Errorf("%s: an operator would hear %q of cp-3", rule, why)
+		}
 		rig.Must(t, hosts[2].Mend())
 	}
 	a, b := pivotHosts(ctx, t, l, hosts)
