@@ -134,3 +134,35 @@ func TestSuccessorFails(t *testing.T) {
 		p.machines[3].unfit = true
 	}
 }
+
+// An agent is silent and its Node is missing. That is a loss only with evidence of both the Node and the member.
+func TestWhenAMissingNodeIsALoss(t *testing.T) {
+	for name, c := range map[string]struct {
+		storedUID    string
+		seenIn       uint64 // the epoch in which this process read its Node; it is 2 now
+		admitted, is bool
+	}{
+		"it never had a Node":          {},
+		"the agents have its UID":      {storedUID: "a", is: true},
+		"only this process saw it":     {seenIn: 2, is: true},
+		"it was seen before a restore": {seenIn: 1},
+		"a proxy finds its member":     {storedUID: "a", admitted: true},
+	} {
+		old := refOf(1)
+		old.UID = c.storedUID
+		v := seenNodes(nil, &wire.SlotStatus{})
+		v.State.ListKnown = true
+		v.Nodes[1].Obs.Proxy = &wire.ProxyStatus{Targets: []wire.ProxyTargetStatus{
+			{ProxyTarget: wire.ProxyTarget{MemberID: 1}, Admitted: c.admitted}}}
+		e := &engine{stored: &wire.Spec{Nodes: []wire.NodeRef{old}}, view: v, readIn: c.seenIn}
+		if v.Epoch.Number = c.seenIn; c.seenIn != 0 {
+			e.see([]corev1.Node{node("n1", 1)})
+		}
+		v.Epoch.Number = 2
+		e.see(nil)
+		k := known{stored: e.stored, view: v, seen: e.seen, exists: func(string) pivot.Tri { return pivot.No }}
+		if got := k.places(nil)[0]; (got.standing == lost) != c.is {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
