@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -114,7 +115,7 @@ func (t *turn) backupConditions(all *[]metav1.Condition, set func(kind string, s
 		reason, message, _ := t.unseen()
 		for _, kind := range []string{v1alpha1.ConditionBackupCurrent, v1alpha1.ConditionBackupVerified} {
 			if meta.FindStatusCondition(*all, kind) != nil {
-				set(kind, metav1.ConditionUnknown, orElse(reason, ReasonNoAgents), message)
+				set(kind, metav1.ConditionUnknown, cmp.Or(reason, ReasonNoAgents), message)
 			}
 		}
 		return
@@ -134,7 +135,7 @@ func (t *turn) backupConditions(all *[]metav1.Condition, set func(kind string, s
 		set(v1alpha1.ConditionBackupCurrent, metav1.ConditionFalse, ReasonBehind,
 			notes(fmt.Sprintf("%s: nothing newer than %s is in the archive: %s",
 				ships.Node, ships.Behind.UTC().Truncate(time.Minute).Format(time.RFC3339),
-				orElse(ships.Problem, "it catches up"))))
+				cmp.Or(ships.Problem, "it catches up"))))
 	case ships.Rival != "":
 		set(v1alpha1.ConditionBackupCurrent, metav1.ConditionFalse, ReasonRival,
 			notes(ships.Node+": "+strings.Join(seen.Faults, "; ")))
@@ -157,13 +158,6 @@ func (t *turn) backupConditions(all *[]metav1.Condition, set func(kind string, s
 	default:
 		set(v1alpha1.ConditionBackupVerified, metav1.ConditionUnknown, ReasonNotProved, why)
 	}
-}
-
-func orElse(s, other string) string {
-	if s == "" {
-		return other
-	}
-	return s
 }
 
 // snapshots passes on what EtcdSnapshot objects ask for, and tells what became of

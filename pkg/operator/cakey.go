@@ -16,10 +16,3 @@ func (t *turn) caKeySafe() (kind string, st metav1.ConditionStatus, reason, mess
 	k := t.view.CAKeySafe()
 	return kind, metav1.ConditionStatus(k.Status), k.Reason, k.Text
 }
-
-// warnOfCAKey adds to what becomes a Warning if it lasts.
-func (t *turn) warnOfCAKey(holds map[string]string) {
-	if _, is, reason, message := t.caKeySafe(); is == metav1.ConditionFalse {
-		holds[reason] = message
-	}
-}

@@ -77,7 +77,9 @@ type told struct {
 func (o *Operator) tell(e *engine, t *turn) {
 	o.tellRefusal(e, t)
 	holds := map[string]string{}
-	t.warnOfCAKey(holds)
+	if _, is, reason, message := t.caKeySafe(); is == metav1.ConditionFalse {
+		holds[reason] = message
+	}
 	if _, is, reason, message := t.undersized(); is == metav1.ConditionTrue {
 		holds[reason] = message
 	}

@@ -93,8 +93,13 @@ func (k known) lives(node string) bool {
 			return sl.Class == wire.ClassRunning || sl.Class == wire.ClassWhole || sl.Class == wire.ClassUnknown
 		})
 	}
-	m := k.member(node)
-	return m != nil && (m.Serves == pivot.Yes || k.view.Admitted(wire.ID(m.ID)))
+	return serves(k.view, node)
+}
+
+// serves says that a node's member serves, by the word of its agent or of any proxy.
+func serves(v *driver.View, node string) bool {
+	m := v.State.MemberOn(node, pivot.MemberSlot)
+	return m != nil && (m.Serves == pivot.Yes || v.Admitted(wire.ID(m.ID)))
 }
 
 // drop takes nodes out until size are left: the one with the fewest failures

@@ -7,7 +7,6 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/api/v1alpha1"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/pivot"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/driver"
-	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
 )
 
 // silence is since when nodes of a cluster have been silent, by this process's own
@@ -17,8 +16,7 @@ type silence map[string]time.Time
 // note takes in a look.
 func (s silence) note(v *driver.View, now time.Time) {
 	for _, n := range v.Nodes {
-		m := v.State.MemberOn(n.Ref.Name, pivot.MemberSlot)
-		if n.Obs != nil || m != nil && (m.Serves == pivot.Yes || v.Admitted(wire.ID(m.ID))) {
+		if n.Obs != nil || serves(v, n.Ref.Name) {
 			delete(s, n.Ref.Name)
 		} else if s[n.Ref.Name].IsZero() {
 			s[n.Ref.Name] = now

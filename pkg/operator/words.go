@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,7 +42,7 @@ func inObjectWords(s string) string {
 	heads, end := refusalHead.FindAllStringSubmatchIndex(s, -1), len(s)
 	for _, at := range slices.Backward(heads) {
 		if found, want, ok := strings.Cut(s[at[0]:end], " Needed: "); ok && namesFlag(want) {
-			s = s[:at[0]] + found + " Needed: " + orElse(needs[s[at[2]:at[3]]], onANode) + s[end:]
+			s = s[:at[0]] + found + " Needed: " + cmp.Or(needs[s[at[2]:at[3]]], onANode) + s[end:]
 		}
 		end = at[0]
 	}

@@ -354,13 +354,7 @@ func (v *View) place(m wire.Member, ports wire.Ports) (node string, slot wire.Sl
 	return "", ""
 }
 
-func sameIP(a, b string) bool {
-	x, y := net.ParseIP(a), net.ParseIP(b)
-	if x == nil || y == nil {
-		return a == b
-	}
-	return x.Equal(y)
-}
+func sameIP(a, b string) bool { return wire.NodeRef{Address: a}.IsAt(b) }
 
 // tombstones: one that not every answering agent has is partial, final only when
 // all have it final, so that a half-written one is written again (I8). What was
