@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/datadir"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/test/walfile"
 )
 
 func inspectDir(t *testing.T, dir string, o datadir.InspectOptions) datadir.Evidence {
@@ -70,7 +71,7 @@ func TestInspectDamage(t *testing.T) {
 		where  string
 		check  func(datadir.Evidence) bool
 	}{
-		{"torn", killed, tear, wire.ClassWhole, "", func(ev datadir.Evidence) bool {
+		{"torn", killed, walfile.Tear, wire.ClassWhole, "", func(ev datadir.Evidence) bool {
 			return ev.Torn && ev.KeptTail.To == ev.LastEntry.Index && strings.Contains(ev.KeptTail.EndedBecause,
 				"cut off")
 		}},

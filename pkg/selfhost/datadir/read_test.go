@@ -18,6 +18,7 @@ import (
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/datadir"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/test/walfile"
 )
 
 func TestWholeAfterStopAndAfterKill(t *testing.T) {
@@ -68,7 +69,7 @@ func TestClasses(t *testing.T) {
 		reason string
 		starts bool // etcd must agree that it starts, with all keys
 	}{
-		{name: "torn tail", from: killed, change: tear, class: wire.ClassWhole, reason: "cut off", starts: false},
+		{name: "torn tail", from: killed, change: walfile.Tear, class: wire.ClassWhole, reason: "cut off", starts: false},
 		{name: "tail zeroed inside a record (D1b)", from: killed, change: zeroTail, class: wire.ClassPart,
 			reason: "damaged after entry"},
 		{name: "byte flipped in the log (D1c)", from: killed, change: flip, class: wire.ClassPart,
@@ -141,7 +142,7 @@ func TestClasses(t *testing.T) {
 // A torn tail is promised to be whole: etcd must start on it, with at most the torn record less.
 func TestTornStarts(t *testing.T) {
 	dir := copyOf(t, killed)
-	tear(t, dir)
+	walfile.Tear(t, dir)
 	info, err := datadir.Read(dir)
 	if err != nil || !info.Torn {
 		t.Fatalf("torn %t, %v", info.Torn, err)
@@ -263,11 +264,6 @@ func write(t *testing.T, path string, b []byte) {
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-}
-
-func tear(t *testing.T, dir string) {
-	path, b, end := lastLog(t, dir)
-	write(t, path, b[:end-3])
 }
 
 func zeroTail(t *testing.T, dir string) {

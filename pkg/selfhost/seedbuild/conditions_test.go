@@ -15,7 +15,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
-	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
@@ -23,6 +22,7 @@ import (
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/datadir"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/seedbuild"
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/test/walfile"
 )
 
 // killed is a directory whose etcd was killed under load, and what it acknowledged.
@@ -102,55 +102,11 @@ func alarm(id uint64, kind pb.AlarmType) func(*testing.T, string) {
 	}
 }
 
-// appendEntry adds an entry to a stopped log as a leader would: uncommitted.
 func appendEntry(kind raftpb.EntryType, data func(self uint64) []byte) func(*testing.T, string) {
-	return func(t *testing.T, dir string) {
-		t.Helper()
-		path := filepath.Join(dir, "member", "wal")
-		snaps, err := wal.ValidSnapshotEntries(zap.NewNop(), path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		w, err := wal.Open(zap.NewNop(), path, snaps[len(snaps)-1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer w.Close()
-		md, st, ents, err := w.ReadAll()
-		if err != nil {
-			t.Fatal(err)
-		}
-		m := &pb.Metadata{}
-		if err := proto.Unmarshal(md, m); err != nil {
-			t.Fatal(err)
-		}
-		e := &raftpb.Entry{Type: kind.Enum(), Term: st.Term, Index: proto.Uint64(ents[len(ents)-1].GetIndex() + 1),
-			Data: data(m.GetNodeID())}
-		if err := w.Save(st, []*raftpb.Entry{e}); err != nil {
-			t.Fatal(err)
-		}
-	}
+	return func(t *testing.T, dir string) { walfile.Append(t, dir, kind, data) }
 }
 
 func marshal(m proto.Message) []byte { b, _ := proto.Marshal(m); return b }
-
-func removal(self uint64) []byte {
-	return marshal(&raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: &self, Id: proto.Uint64(77)})
-}
-
-func tear(t *testing.T, dir string) {
-	t.Helper()
-	files, _ := filepath.Glob(filepath.Join(dir, "member", "wal", "*.wal"))
-	last := files[len(files)-1]
-	b, err := os.ReadFile(last)
-	if err != nil {
-		t.Fatal(err)
-	}
-	end := len(strings.TrimRight(string(b), "\x00"))
-	if err := os.Truncate(last, int64(end-3)); err != nil {
-		t.Fatal(err)
-	}
-}
 
 func corrupt(t *testing.T, dir string) {
 	t.Helper()
@@ -246,11 +202,11 @@ func TestConditions(t *testing.T) {
 		{name: "CORRUPT, accepted", change: alarm(0, pb.AlarmType_CORRUPT), opts: func(o *seedbuild.Options) {
 			o.AcceptCorrupt = true
 		}, check: clears(1)},
-		{name: "own removal in the tail", change: appendEntry(raftpb.EntryConfChange, removal),
+		{name: "own removal in the tail", change: appendEntry(raftpb.EntryConfChange, walfile.Removal),
 			check: replaces("ConfChangeRemoveNode")},
 		{name: "attributes of a member in the tail", change: appendEntry(raftpb.EntryNormal, attributes),
 			check: replaces("attributes of member")},
-		{name: "torn tail", change: tear, check: func(t *testing.T, r seedbuild.Report) {
+		{name: "torn tail", change: walfile.Tear, check: func(t *testing.T, r seedbuild.Report) {
 			if !strings.Contains(r.Kept.EndedBecause, "cut off") {
 				t.Errorf("kept: %+v", r.Kept)
 			}

@@ -13,12 +13,10 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
-	"go.uber.org/zap"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/etcd-selfhost/etcd-selfhost/pkg/selfhost/wire"
+	"github.com/etcd-selfhost/etcd-selfhost/test/walfile"
 )
 
 // supported are those of which seeds are made.
@@ -49,7 +47,7 @@ func TestSurvivorUnderLoad(t *testing.T) {
 		}
 		whole, torn := copyOf(t, from.dir), copyOf(t, from.dir)
 
-		appendRemoval(t, from.dir)
+		walfile.Append(t, from.dir, raftpb.EntryConfChange, walfile.Removal)
 		seed, r := c.build(from.dir)
 		if r.Last != ev.LastEntry.Index+1 || len(r.Replaced) == 0 {
 			t.Errorf("last %d, emptied %+v", r.Last, r.Replaced)
@@ -62,7 +60,7 @@ func TestSurvivorUnderLoad(t *testing.T) {
 		}
 		seed.holds(acked, nil)
 
-		tear(t, torn)
+		walfile.Tear(t, torn)
 		if _, r = c.build(torn); r.Last+1 != ev.LastEntry.Index && r.Last != ev.LastEntry.Index || !r.Evidence.Torn {
 			t.Errorf("torn: last %d of %d, %+v", r.Last, ev.LastEntry.Index, r.Evidence)
 		}
@@ -76,53 +74,6 @@ func copyOf(t *testing.T, dir string) string {
 		t.Fatal(err)
 	}
 	return to
-}
-
-func appendRemoval(t *testing.T, dir string) {
-	t.Helper()
-	ev := inspect(t, dir)
-	path := filepath.Join(dir, "member", "wal")
-	snaps, err := wal.ValidSnapshotEntries(zap.NewNop(), path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w, err := wal.Open(zap.NewNop(), path, snaps[len(snaps)-1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Close()
-	_, st, _, err := w.ReadAll()
-	if err != nil {
-		t.Fatal(err)
-	}
-	self := uint64(ev.MemberID)
-	change, err := proto.Marshal(&raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: &self,
-		Id: proto.Uint64(77)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	e := &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Term: proto.Uint64(max(st.GetTerm(), ev.LastEntry.Term)),
-		Index: proto.Uint64(ev.LastEntry.Index + 1), Data: change}
-	if err := w.Save(st, []*raftpb.Entry{e}); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func tear(t *testing.T, dir string) {
-	t.Helper()
-	files, _ := filepath.Glob(filepath.Join(dir, "member", "wal", "*.wal"))
-	last := files[len(files)-1]
-	b, err := os.ReadFile(last)
-	if err != nil {
-		t.Fatal(err)
-	}
-	end := len(b)
-	for end > 0 && b[end-1] == 0 {
-		end--
-	}
-	if err := os.Truncate(last, int64(end-3)); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // A learner's directory is as good as its log (Q6).
