@@ -97,7 +97,7 @@ func epochConflict(found string) Refusal {
 // oneCluster: in an epoch of two clusters nobody starts, joins or leaves anything; who
 // is in an older one has no say in it.
 func oneCluster(s *State) Decision {
-	var e Evidence
+	e := Evidence{Nodes: make([]NodeEvidence, 0, len(s.Nodes))}
 	for _, n := range s.Nodes {
 		if n.Agent == Answers && !n.Behind {
 			e.Nodes = append(e.Nodes, NodeEvidence{Name: n.Name, Agent: Answers, Epoch: s.Epoch, Cluster: n.Cluster})

@@ -51,7 +51,8 @@ func (v view) index(id MemberID) int {
 // observe is one look: a silent agent's node is unknown, and so are its members;
 // the list is known where a member that serves can be asked.
 func (v view) observe(w *world) State {
-	s := State{Want: Want{Target: w.target()}, Grant: Grant{Held: No}, Founded: w.known}
+	s := State{Want: Want{Target: w.target()}, Grant: Grant{Held: No}, Founded: w.known,
+		Nodes: make([]Node, 0, len(v.order))}
 	if w.grant {
 		s.Grant.Held = Yes
 	}
@@ -151,6 +152,7 @@ func observeSlot(w *world, e *wetcd, mine, stale MemberID, args string) Slot {
 
 func (v view) observeList(w *world, s *State) {
 	s.ListKnown = true
+	s.Members = make([]Member, 0, len(v.order)+2) // with a seed and a stray one
 	s.Leader = v.id(int(w.leader))
 	w.each(len(v.order), func(ix int, e *wetcd) {
 		if e.role == RoleNone {

@@ -410,7 +410,7 @@ func (s *State) withRole(r Role) []Member {
 	var out []Member
 	for _, m := range s.Members {
 		if m.Role == r {
-			out = append(out, m)
+			out = append(slices.Grow(out, len(s.Members)-len(out)), m) // one allocation, and nil for none
 		}
 	}
 	return out
