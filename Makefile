@@ -19,9 +19,11 @@ ETCD_SELFHOST_CACHE := $(abspath $(or $(ETCD_SELFHOST_CACHE),$(or $(XDG_CACHE_HO
 export ETCD_SELFHOST_CACHE
 
 # One kind of build for everything here, binaries, tests, linters and generators, in any
-# folder: what one of them compiled the others take from go's cache.
+# folder: what one of them compiled the others take from go's cache. No binary keeps
+# debugging information, so the compiler makes none.
+COMPILE_FLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
-export GOFLAGS := $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false
+export GOFLAGS := $(filter-out $(COMPILE_FLAGS),$(GOFLAGS)) $(COMPILE_FLAGS)
 
 # The version is stamped below, so git is not asked a second time.
 BUILD_FLAGS := -buildvcs=false -ldflags "-s -w -X $(MODULE)/pkg/selfhost/version.Version=$(VERSION)"
@@ -34,16 +36,13 @@ APIDIFF := bin/tools/apidiff
 CONTROLLER_GEN := bin/tools/controller-gen
 NFPM := bin/tools/nfpm
 
-# $(call packages,DIR...): the patterns of those folders that are there; go
-# refuses a pattern whose folder is not.
-packages = $(foreach d,$(1),$(if $(wildcard $(d)),./$(d)/...))
-
 ##@ Build
 
-.PHONY: build
-build: ## static bin/bootstrap and bin/operator
-	$(ROOMY) go build $(BUILD_FLAGS) -o bin/bootstrap ./cmd/bootstrap
-	$(ROOMY) go build $(BUILD_FLAGS) -o bin/operator ./cmd/operator
+.PHONY: build bin/bootstrap bin/operator
+build: bin/bootstrap bin/operator ## static bin/bootstrap and bin/operator
+
+bin/bootstrap bin/operator:
+	$(ROOMY) go build $(BUILD_FLAGS) -o $@ ./cmd/$(@F)
 
 .PHONY: clean
 clean: ## remove bin/ and raw benchmark output; the cache of built binaries stays
@@ -104,7 +103,7 @@ demo: ## see it in half a minute: seed, pivot under load, power cut, two of thre
 
 .PHONY: demo-etcd
 demo-etcd:
-	@go build $(BUILD_FLAGS) -o bin/bootstrap ./cmd/bootstrap
+	@$(MAKE) --silent bin/bootstrap
 	@bin/bootstrap demo --no-apiserver $(if $(findstring --only,$(ARGS)),,--only recovery) $(ARGS)
 
 demo-full: build binaries-kube binaries-etcd-older binaries-s3 ## the long story: with a real kube-apiserver, an operator's day and an archive (builds them first)
@@ -120,18 +119,32 @@ quick: ## seconds: the unit tests that start no process, for the minute between 
 	dirs=$$(find $(wildcard docs internal pkg) -name '*_test.go' -exec dirname {} + | sort -u | comm -23 - <(echo "$$starts") | sed 's|^|./|'); \
 	go test -vet=off -skip '^(TestWalk|TestMergeRandom|TestObjectLimits|TestLargeSegments|TestCheckS3)' $$dirs
 
-# What goes through other binaries is never taken from go's cache of results, which knows
-# nothing of them. Vetting is lint's: with cold caches it costs a minute more here. The package that
-# waits longest goes first.
+# The operator, and what installs and packs it. Their Kubernetes libraries take minutes to compile.
+OPERATOR := ./cmd/operator ./pkg/operator ./pkg/install ./release
+
+# The planner's walks wait for nothing, so they take what the rest leaves of the processors. Vetting is
+# lint's: with cold caches it costs a minute more here.
 .PHONY: test
-test: build ## units, stories, walks, and one real run on the embedded etcd; builds nothing but this repository
-	go test -vet=off ./pkg/selfhost/restore $(call packages,cmd docs internal pkg release test/capped)
+test: ## all but the operator: units, stories, walks, and one real run on the embedded etcd
+	@nice -n 19 go test -vet=off -timeout 30m ./pkg/pivot & walks=$$!; rc=0; \
+	$(MAKE) test-node || rc=$$?; \
+	wait $$walks && exit $$rc
+
+# The packages that take longest go first, and one more runs than there are processors, since many wait
+# for an etcd. What goes through other binaries is never taken from go's cache of results, which knows
+# nothing of them.
+.PHONY: test-node
+test-node: bin/bootstrap
+	@dirs=$$(find cmd docs internal pkg test/capped test/walfile -name '*_test.go' -printf './%h\n' | \
+		sort -u | grep -vxF $(addprefix -e ,./pkg/pivot $(OPERATOR))); \
+	$(ROOMY) go test -vet=off -p $$(($$(nproc) + 1)) ./pkg/selfhost/agent ./pkg/selfhost/restore $$dirs
 	go test -vet=off -count=1 ./test/integration
 
 # Tests behind the build tag "kube" need a kube-apiserver, an etcd or a packager that is built from
-# another project's source. Only they run here, and one package at a time has the machine.
+# another project's source. One package of them at a time has the machine.
 .PHONY: test-kube
-test-kube: build $(NFPM) binaries-etcd-all binaries-kube ## each flow on real etcds of several versions and a real kube-apiserver (builds them first)
+test-kube: build $(NFPM) binaries-etcd-all binaries-kube ## the operator, and each flow on real etcds of several versions and a real kube-apiserver (builds them first)
+	go test -vet=off $(OPERATOR)
 	@files=$$(grep -rl --include='*_test.go' '^//go:build kube$$' pkg cmd release test); \
 	names=$$(sed -nE 's/^func (Test\w+)\(.*/\1/p' $$files | paste -sd'|'); \
 	dirs=$$(dirname $$files | sort -u | sed 's|^|./|'); \

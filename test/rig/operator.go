@@ -1,3 +1,5 @@
+//go:build kube || cases || sweep || e2e
+
 package rig
 
 import (
@@ -258,6 +260,8 @@ func describe(c *v1alpha1.EtcdCluster) string {
 	return s
 }
 
+var operatorBinary = built("bin/operator")
+
 // OperatorProcess is a running bin/operator.
 type OperatorProcess struct {
 	Log     string
@@ -270,7 +274,7 @@ type OperatorProcess struct {
 // StartOperator runs bin/operator with a kubeconfig; number tells several apart.
 func (k *Kube) StartOperator(number int, kubeconfig string, more ...string) *OperatorProcess {
 	k.Lab.t.Helper()
-	bin := filepath.Join(filepath.Dir(Binary(k.Lab.t)), "operator")
+	bin := operatorBinary(k.Lab.t)
 	p := &OperatorProcess{Log: filepath.Join(k.Lab.Dir, fmt.Sprintf("operator-%d.log", number)),
 		Health: k.Lab.Block.IP(200+number) + ":2384", Metrics: k.Lab.Block.IP(200+number) + ":2383",
 		done: make(chan struct{})}

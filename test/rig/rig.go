@@ -40,25 +40,22 @@ func Root() string {
 	panic(fmt.Sprintf("no checkout of this repository at or above %s (%v): run its tests in it", dir, err))
 }
 
-var build = sync.OnceValues(func() (string, error) {
-	bin := filepath.Join(Root(), "bin", "bootstrap")
-	cmd := exec.Command("make", "build")
-	cmd.Dir = Root()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("make build: %w\n%s", err, out)
+// built gives the path of a binary of this tree, which it makes once per test process.
+func built(target string) func(testing.TB) string {
+	once := sync.OnceValues(func() ([]byte, error) {
+		return exec.Command("make", "-C", Root(), target).CombinedOutput()
+	})
+	return func(t testing.TB) string {
+		t.Helper()
+		if out, err := once(); err != nil {
+			t.Fatalf("make %s: %v\n%s", target, err, out)
+		}
+		return filepath.Join(Root(), target)
 	}
-	return bin, nil
-})
-
-// Binary is the bootstrap binary of this tree, built once per test process.
-func Binary(t testing.TB) string {
-	t.Helper()
-	bin, err := build()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return bin
 }
+
+// Binary is the path of the bootstrap binary of this tree.
+var Binary = built("bin/bootstrap")
 
 // Etcd is the path of a real etcd's binary ("etcd", "etcdctl", "etcdutl"),
 // built on first need.
