@@ -13,6 +13,13 @@ import (
 // classDeadline bounds one reading of a stopped directory, in a child process.
 const classDeadline = 30 * time.Second
 
+// How long a look waits for a stopped directory to be read. A failed reading is not used again, so a look
+// learns of a lasting failure only if it waits for the next one to fail too.
+const (
+	readWait   = 30 * time.Millisecond
+	rereadWait = 500 * time.Millisecond
+)
+
 // Classes remembers what a stopped directory was, for as long as no file in
 // it changed in name, size or time: nobody but the holder of its lock writes
 // there. A reading that takes longer than a look goes on behind it.
@@ -56,6 +63,20 @@ func (c *Classes) Get(ctx context.Context, slot wire.Slot) (datadir.Info, error)
 	case <-ctx.Done():
 		return datadir.Info{}, fmt.Errorf("%s is still being read", c.id.SlotDir(slot))
 	}
+}
+
+// Glance is Get for a look, which cannot wait long. reading says that the reading goes on in the background.
+func (c *Classes) Glance(ctx context.Context, slot wire.Slot) (info datadir.Info, reading bool, err error) {
+	wait := readWait
+	c.mu.Lock()
+	if r := c.slots[slot]; r != nil && r.stale() && r.err != nil {
+		wait = rereadWait
+	}
+	c.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	info, err = c.Get(ctx, slot)
+	return info, err != nil && ctx.Err() != nil, err
 }
 
 // stale readings are not used again: failed ones, and those that met a process.

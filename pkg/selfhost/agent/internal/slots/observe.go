@@ -63,17 +63,10 @@ func lostEntries(lastExit string) bool {
 	return strings.Contains(lastExit, "is out of range [lastIndex(")
 }
 
-// readWait is how long an observation waits for a stopped directory to be read. A large directory
-// is read on in the background, and the observation says so.
-const readWait = 30 * time.Millisecond
-
 func (sl *Slots) observeStopped(ctx context.Context, s *wire.SlotStatus) {
-	wait, cancel := context.WithTimeout(ctx, readWait)
-	defer cancel()
-	info, err := sl.classes.Get(wait, s.Slot)
+	info, reading, err := sl.classes.Glance(ctx, s.Slot)
 	if err != nil {
-		s.Reading = wait.Err() != nil
-		s.Reason = err.Error()
+		s.Reading, s.Reason = reading, err.Error()
 		return
 	}
 	s.Class, s.Reason = info.Class, info.Reason
