@@ -112,12 +112,12 @@ demo-full: build binaries-kube binaries-etcd-older binaries-s3 ## the long story
 ##@ Test
 
 # Packages whose tests start a process have a TestMain or import os/exec. The others run
-# here, without their longest tests. Go runs again only what an edit touches.
+# here, without their longest tests and one that starts a reader. Go runs again only what an edit touches.
 .PHONY: quick
 quick: ## seconds: the unit tests that start no process, for the minute between two edits
 	@starts=$$(grep -rlE --include='*_test.go' '^func TestMain|"os/exec"|/test/lone"' $(wildcard docs internal pkg) | xargs dirname | sort -u); \
 	dirs=$$(find $(wildcard docs internal pkg) -name '*_test.go' -exec dirname {} + | sort -u | comm -23 - <(echo "$$starts") | sed 's|^|./|'); \
-	go test -vet=off -skip '^(TestWalk|TestMergeRandom|TestObjectLimits|TestLargeSegments|TestCheckS3)' $$dirs
+	go test -vet=off -skip '^(TestWalk|TestMergeRandom|TestObjectLimits|TestLargeSegments|TestCheckS3|TestLateFailure)' $$dirs
 
 # The operator, and what installs and packs it. Their Kubernetes libraries take minutes to compile.
 OPERATOR := ./cmd/operator ./pkg/operator ./pkg/install ./release
